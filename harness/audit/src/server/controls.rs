@@ -19,10 +19,13 @@ pub enum Control {
     /// All nodes are down, so reads must fail. The three controls before it act between the audit and the client, and
     /// would be caught even if the client never asked a node.
     NodesDown,
+    /// The group with this index does nothing: its nodes are killed before the first operation, and stay down.
+    IdleGroup(#[serde(skip)] usize),
 }
 
 impl Control {
-    pub const ALL: [Self; 6] = [
+    /// The controls of every subject.
+    pub(super) const COMMON: [Self; 6] = [
         Self::IgnoredSyncs,
         Self::OlderData,
         Self::DroppedWrite,
@@ -54,5 +57,7 @@ pub enum Trial {
     PowerFailure,
     /// All nodes are killed once.
     Restart,
+    /// Each list that a read returns has an element twice. A checker that rejects this claims to exclude duplicates.
+    ForgedDuplicates,
     Planted(Control),
 }

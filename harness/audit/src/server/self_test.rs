@@ -4,11 +4,13 @@
 //! with the power failure alone, so the ignored syncs were caught. If it were invalid too, the system would not be
 //! durable anyway, and the control would not apply.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use serde::Serialize;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
+use tribunal_engine::assertions::AssertionKind;
 use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::Capability;
 use tribunal_engine::sweep::Sweep;
@@ -16,15 +18,22 @@ use tribunal_engine::sweep::Sweep;
 pub use super::controls::{Control, Trial};
 use super::plan::Plan;
 use crate::Time;
+use crate::config::group::{Group, Probe};
+
+/// The built-in models that allow an element to arrive twice.
+const AT_LEAST_ONCE: [&str; 2] = ["set", "total-queue"];
 
 /// The result of a control.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum Outcome {
-    /// `violated` is the property that has failed, unless the operations themselves did.
     Caught {
         seed: u64,
+        /// The property that has failed, unless the operations themselves did.
         violated: Option<String>,
+        /// An operation, an assertion or a `sometimes` property that no longer succeeds.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        lost: Option<String>,
     },
     Missed {
         reason: Reason,
@@ -47,6 +56,16 @@ pub enum Reason {
     NoSuitableOperation,
     /// The workload's promise allows this behaviour.
     Allowed,
+    /// The user's checkers notice a dropped write, and do not reject duplicates.
+    AtLeastOnce,
+    /// The user's checkers reject duplicates, but no result has shown one.
+    DuplicatesHidden,
+    /// The test passes without this group.
+    GroupUnobserved,
+    /// The group serves a port, and may have work only after a fault.
+    MayBeStandby,
+    /// The group has exited before the run, as a job does.
+    Completed,
     /// The system fails a crash of all nodes, and does not claim to survive one.
     NotDurable,
     /// The nodes write no files at all.
@@ -83,15 +102,87 @@ fn trouble(sweep: &Sweep) -> Option<Reason> {
     (totals.answer() != Answer::Valid).then(|| Reason::Undecided(why.to_owned()))
 }
 
+/// Returns the operations, assertions and `sometimes` properties that have succeeded in some run. An audit needs each.
+fn successes(sweep: &Sweep) -> BTreeSet<&str> {
+    let totals = &sweep.totals;
+    let operations = totals.coverage.values().flat_map(|it| &it.operations);
+    let operations = operations.filter(|it| it.1.ok > 0).map(|it| *it.0);
+    let lines = totals.notes.iter().filter(|it| *it.1 > 0).map(|it| *it.0);
+    let assertions = totals.evidence.assertions.iter();
+    let assertions =
+        assertions.filter(|it| it.held.runs > 0 && it.kind != AssertionKind::AlwaysOrUnreachable);
+
+    operations
+        .chain(lines)
+        .chain(assertions.map(|it| it.message.as_str()))
+        .collect()
+}
+
+/// Returns the outcome of the reads at the end of the plain trial, of which this many were `answered` without any node.
+fn judge_nodes_down(seed: u64, answered: Option<u64>, plain: &Sweep) -> Outcome {
+    match (answered, trouble(plain)) {
+        (Some(0), _) => Outcome::Caught {
+            seed,
+            violated: None,
+            lost: None,
+        },
+        (Some(_), _) => Outcome::Missed {
+            reason: Reason::ClientAnswers,
+        },
+        (None, Some(reason)) => Outcome::Inconclusive { reason },
+        (None, None) => Outcome::NotApplicable {
+            reason: Reason::NoSuitableOperation,
+        },
+    }
+}
+
+impl Group {
+    fn serves_a_port(&self) -> bool {
+        self.fixed_port.is_some()
+            || self.mentions("{listen")
+            || matches!(self.health.probe, Probe::Port(_) | Probe::FixedPort(_))
+    }
+}
+
 impl Plan {
+    /// Returns the controls in the order in which they must run. A group has its own unless it is a job, or the clients
+    /// or the test commands cannot work without it.
+    pub fn controls(&self) -> Vec<Control> {
+        let settings = &self.settings;
+        let is_background = |group: &Group| {
+            let has_clients =
+                self.has_clients() && group.ids().any(|node| settings.served.contains(&node));
+            !group.is_job && !has_clients && !settings.templates.runs_on(&group.name)
+        };
+        let groups = (0..settings.groups.len())
+            .filter(|index| settings.groups.len() > 1 && is_background(&settings.groups[*index]));
+
+        let idle = groups.map(Control::IdleGroup);
+        Control::COMMON.into_iter().chain(idle).collect()
+    }
+
+    /// Returns the name of the group that a control is about, if it is about one.
+    pub fn group_of_control(&self, control: Control) -> Option<&str> {
+        match control {
+            Control::IdleGroup(index) => Some(&self.settings.groups[index].name),
+            _ => None,
+        }
+    }
+
     /// Returns a plan for each trial of a self-test, the plain one first.
     pub fn trials(&self) -> Vec<Self> {
-        let planted = Control::ALL
+        let planted = self
+            .controls()
             .into_iter()
             .filter(|it| *it != Control::NodesDown);
-        let trials = [Trial::Plain, Trial::PowerFailure, Trial::Restart]
-            .into_iter()
-            .chain(planted.map(Trial::Planted));
+        let trials = [
+            Trial::Plain,
+            Trial::PowerFailure,
+            Trial::Restart,
+            Trial::ForgedDuplicates,
+        ]
+        .into_iter()
+        .chain(planted.map(Trial::Planted));
         trials
             .map(|trial| Self {
                 trial: Some(trial),
@@ -104,12 +195,13 @@ impl Plan {
     pub(super) fn obstacle(&self, control: Control) -> Option<Outcome> {
         let can_kill =
             self.capabilities().contains(&Capability::Kill) && self.settings.exposed_nodes() > 0;
-        if !control.is_about_disks() && !self.has_clients() {
+        let is_about_nodes = control.is_about_disks() || matches!(control, Control::IdleGroup(_));
+        if !is_about_nodes && !self.has_clients() {
             return Some(Outcome::NotApplicable {
                 reason: Reason::NoClients,
             });
         }
-        if !can_kill && (control.is_about_disks() || control == Control::NodesDown) {
+        if !can_kill && (is_about_nodes || control == Control::NodesDown) {
             return Some(Outcome::NotApplicable {
                 reason: Reason::NoKills,
             });
@@ -123,65 +215,144 @@ impl Plan {
         Some(Outcome::Inconclusive { reason })
     }
 
-    /// Runs a control. `plain` is the plain trial of the first of these seeds.
+    /// Runs a control. `plain` is the plain trial of the first of these seeds, and `caught` has the earlier controls
+    /// that this workload has caught.
     pub fn try_control(
         &self,
         control: Control,
         seeds: Range<u64>,
         plain: &Sweep,
+        caught: &[Control],
         run: &mut RunTrial<'_>,
     ) -> Outcome {
         if let Some(outcome) = self.obstacle(control) {
             return outcome;
         }
         let answered = plain.totals.evidence.effect(Effect::ReadsWithoutNodes);
-        match (control, answered, trouble(plain)) {
-            (Control::NodesDown, Some(0), _) => {
-                return Outcome::Caught {
-                    seed: seeds.start,
-                    violated: None,
-                };
-            }
-            (Control::NodesDown, Some(_), _) => {
-                return Outcome::Missed {
-                    reason: Reason::ClientAnswers,
-                };
-            }
-            (_, _, Some(reason)) => return Outcome::Inconclusive { reason },
-            (Control::NodesDown, None, _) => {
-                return Outcome::NotApplicable {
-                    reason: Reason::NoSuitableOperation,
-                };
-            }
-            _ => {}
+        if control == Control::NodesDown {
+            return judge_nodes_down(seeds.start, answered, plain);
+        }
+        if let Some(reason) = trouble(plain) {
+            return Outcome::Inconclusive { reason };
         }
 
         let planted = run(Trial::Planted(control), seeds.clone());
         let Some((_, failing)) = planted.failures.values().min_by_key(|(run, _)| *run) else {
-            return self.explain_miss(control, &planted, answered > Some(0));
+            if let Control::IdleGroup(index) = control {
+                let group = &self.settings.groups[index];
+                return self.judge_idle_group(group, seeds.start, plain, &planted);
+            }
+
+            let outcome = self.explain_miss(control, &planted, answered > Some(0));
+            if control == Control::RepeatedWrite
+                && matches!(outcome, Outcome::Missed { .. })
+                && self.may_be_at_least_once(caught)
+            {
+                return self.judge_duplicates(seeds.start, run);
+            }
+            return outcome;
         };
 
+        // The plain trial has already passed the first seed.
         let (seed, twin) = (failing.seed, control.twin());
-        let is_known = (twin, seed) == (Trial::Plain, seeds.start);
-        let claims_durability = self
-            .settings
-            .survives
-            .iter()
-            .any(|family| family.name == "disk");
-        match (!is_known)
-            .then(|| trouble(&run(twin, seed..seed + 1)))
-            .flatten()
-        {
+        let twin_trouble = if (twin, seed) == (Trial::Plain, seeds.start) {
+            None
+        } else {
+            trouble(&run(twin, seed..seed + 1))
+        };
+        match twin_trouble {
             None => Outcome::Caught {
                 seed,
                 violated: Some(failing.violated.clone()),
+                lost: None,
             },
-            Some(Reason::FailsAnyway(_)) if control.is_about_disks() && !claims_durability => {
+            Some(Reason::FailsAnyway(_))
+                if control.is_about_disks() && !self.claims_durability() =>
+            {
                 Outcome::NotApplicable {
                     reason: Reason::NotDurable,
                 }
             }
             Some(reason) => Outcome::Inconclusive { reason },
+        }
+    }
+
+    fn claims_durability(&self) -> bool {
+        self.settings.survives.iter().any(|it| it.name == "disk")
+    }
+
+    /// Returns the outcome if no run without a group was invalid. The test still notices if something no longer succeeds.
+    fn judge_idle_group(
+        &self,
+        group: &Group,
+        seed: u64,
+        plain: &Sweep,
+        planted: &Sweep,
+    ) -> Outcome {
+        let (before, after) = (successes(plain), successes(planted));
+        if let Some(lost) = before.difference(&after).next()
+            && planted.totals.operations.total() > 0
+        {
+            return Outcome::Caught {
+                seed,
+                violated: None,
+                lost: Some((*lost).to_owned()),
+            };
+        }
+        if planted.totals.valid == 0
+            && let Some(reason) = trouble(planted)
+        {
+            return Outcome::Inconclusive { reason };
+        }
+
+        let completed = Omission::ServiceCompleted {
+            service: group.name.clone(),
+        };
+        // A checker that waits for background work may be waiting for any group, even one with a port.
+        let expects_work = !self.settings.eventually_limit().is_zero();
+        if plain.totals.evidence.omissions.contains(&completed) {
+            Outcome::NotApplicable {
+                reason: Reason::Completed,
+            }
+        } else if group.serves_a_port() && !expects_work {
+            Outcome::NotApplicable {
+                reason: Reason::MayBeStandby,
+            }
+        } else {
+            Outcome::Missed {
+                reason: Reason::GroupUnobserved,
+            }
+        }
+    }
+
+    /// Returns whether no model excludes duplicates. Without a model, the user's checkers must have shown that they can
+    /// fail, or else they would pass for at-least-once by accepting everything.
+    fn may_be_at_least_once(&self, caught: &[Control]) -> bool {
+        let model = self.workload.model;
+        if CheckerEntry::named(model).is_some() {
+            return AT_LEAST_ONCE.contains(&model);
+        }
+        !self.settings.tables.model.contains_key(model) && caught.contains(&Control::DroppedWrite)
+    }
+
+    /// Returns the outcome of repeated writes that have passed, by asking the user's checkers whether they mind duplicates.
+    fn judge_duplicates(&self, seed: u64, run: &mut RunTrial<'_>) -> Outcome {
+        let checkers = &self.settings.tables.checker;
+        if checkers.is_empty() {
+            return Outcome::NotApplicable {
+                reason: Reason::Allowed,
+            };
+        }
+
+        let forged = run(Trial::ForgedDuplicates, seed..seed + 1);
+        if forged.failures.is_empty() {
+            Outcome::NotApplicable {
+                reason: Reason::AtLeastOnce,
+            }
+        } else {
+            Outcome::Missed {
+                reason: Reason::DuplicatesHidden,
+            }
         }
     }
 

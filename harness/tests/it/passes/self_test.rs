@@ -1,5 +1,8 @@
 //! The self-test passes a sound test, and exposes a broken one.
 
+use std::process::Command;
+
+use serde_json::json;
 use tribunal_test_needs::needs;
 
 use super::{SUBJECT, audits, store};
@@ -20,10 +23,7 @@ fn results(place: &Place) -> String {
 fn a_sound_test_catches_every_control_and_stores_no_failure() {
     let place = store("");
     audits(&place, SELF_TEST, "0 => caught 6 of 6");
-    assert_eq!(
-        place.json("verdict.json")["findings"],
-        serde_json::json!([])
-    );
+    assert_eq!(place.json("verdict.json")["findings"], json!([]));
     let mut entries = place.latest().read_dir().unwrap();
     assert!(entries.all(|entry| entry.unwrap().path().is_file()));
 }
@@ -76,6 +76,9 @@ fn a_checker_that_accepts_everything_is_exposed() {
     place.write("checker.sh", r#"cat > /dev/null; echo '{"valid": true}'"#);
     audits(&place, SELF_TEST, "2 => own checks passed every run");
     assert_eq!(results(&place), "missed missed missed missed missed caught");
+
+    let all = "ignored syncs, restart from older data, dropped write, repeated write, stale read";
+    assert!(place.file("summary.md").contains(all));
 }
 
 #[needs(cc, python3, ptrace)]
@@ -91,4 +94,60 @@ fn a_client_that_reads_from_its_own_memory_is_exposed() {
         "2 audit {SELF_TEST} --clients 1 --time-limit 1 => from its own memory"
     ));
     assert_eq!(results(&place), "missed missed caught caught caught missed");
+}
+
+const OUTBOX: &str = "audit outbox.toml --self-test --virtual-time --seeds 0..1 --time-limit 1 --clients 2 --rate 20 --jobs 1";
+
+/// Returns a folder with an application that has a worker.
+fn outbox() -> Place {
+    let place = Place::with("outbox.c", include_str!("outbox.c"));
+    place.write("outbox.toml", include_str!("outbox.toml"));
+    place.write("checker.py", include_str!("outbox_checker.py"));
+
+    let letters = (1..100).map(|letter| format!("{}\n", json!({"f": "send", "value": letter})));
+    let read = json!({"f": "read", "final": true});
+    place.write(
+        "letters.jsonl",
+        format!("{read}\n{}", String::from_iter(letters)),
+    );
+
+    let compiled = Command::new("cc")
+        .args(["-static", "-Wall", "-o", "outbox", "outbox.c"])
+        .current_dir(place.path())
+        .status();
+    assert!(compiled.unwrap().success());
+    place
+}
+
+#[needs(cc, python3, ptrace)]
+#[test]
+fn an_at_least_once_checker_need_not_catch_a_repeated_write() {
+    let ended = outbox().run(OUTBOX).with(0);
+    ended
+        .says("they check at-least-once")
+        .says("idle worker: by delivery")
+        .says("idle spare: the test passes without this group, which may be a standby");
+}
+
+#[needs(cc, python3, ptrace)]
+#[test]
+fn a_read_that_hides_duplicates_from_an_exactly_once_checker_is_exposed() {
+    outbox().run_all(&format!(
+        "0 {OUTBOX} --set claim=exactly-once => repeated write: by delivery
+         2 {OUTBOX} --set claim=exactly-once --set list=distinct => did not catch: repeated write"
+    ));
+}
+
+#[needs(cc, python3, ptrace)]
+#[test]
+fn a_test_that_passes_without_its_worker_is_exposed() {
+    let place = outbox();
+    place.run_all(&format!(
+        "2 {OUTBOX} --set list=accepted => did not catch: idle worker
+         0 {OUTBOX} --set list=accepted --accept-untested nodes => idle worker"
+    ));
+
+    let control = &place.json("verdict.json")["conclusion"]["controls"][6];
+    assert_eq!(control["control"], "idle-group");
+    assert_eq!(control["group"], "worker");
 }

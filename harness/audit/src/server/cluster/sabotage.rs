@@ -45,6 +45,15 @@ fn success(result: &Json) -> String {
     json!({"type": "ok", "value": result}).to_string()
 }
 
+/// Repeats the last element of a list, or of each list in an object: `{"done": [1, 2]}` becomes `{"done": [1, 2, 2]}`.
+fn add_duplicates(result: &mut Json) {
+    match result {
+        Json::Array(items) => items.extend(items.last().cloned()),
+        Json::Object(fields) => fields.values_mut().for_each(add_duplicates),
+        _ => {}
+    }
+}
+
 impl Cluster {
     pub(super) fn is_planted(&self, control: Control) -> bool {
         self.has_begun && self.plan.trial == Some(Trial::Planted(control))
@@ -57,6 +66,12 @@ impl Cluster {
         }
 
         self.sabotage.calls += 1;
+        if let Some(Trial::Planted(Control::IdleGroup(group))) = self.plan.trial
+            && self.sabotage.calls == 1
+        {
+            self.retire_group(group);
+        }
+
         let quarters = 4 * self.now_us() / self.plan.options.time_limit_us.max(1);
         if self.is_planted(Control::OlderData)
             && (self.sabotage.calls > COPY_AFTER || quarters >= 1)
@@ -78,6 +93,14 @@ impl Cluster {
         if self.has_begun {
             self.sabotage.is_final = true;
             self.crash_all();
+        }
+    }
+
+    /// Kills the nodes of a group for good. They count as completed jobs, so that only the test itself can miss them.
+    fn retire_group(&mut self, group: usize) {
+        for index in self.plan.settings.groups[group].nodes.clone() {
+            self.kill(self.nodes[index].id);
+            self.nodes[index].has_completed = true;
         }
     }
 
@@ -149,6 +172,17 @@ impl Cluster {
                 .count(Effect::OperationsSabotaged, is_ok.into());
             client.send(&request);
             return None;
+        }
+
+        if is_ok
+            && self.plan.trial == Some(Trial::ForgedDuplicates)
+            && (self.sabotage.is_final
+                || codec::is_read(&operation.call)
+                || operation.call.value.is_nil())
+        {
+            let mut result = reply["value"].clone();
+            add_duplicates(&mut result);
+            return Some(success(&result));
         }
 
         // Some checkers look only at the final reads, so all of those are stale.

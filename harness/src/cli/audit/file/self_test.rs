@@ -35,6 +35,8 @@ const UNMODIFIED: &str = "unmodified";
 struct Row {
     workload: &'static str,
     control: Control,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<String>,
     #[serde(flatten)]
     outcome: Outcome,
 }
@@ -66,20 +68,30 @@ impl Trials<'_> {
                 Trial::Plain,
                 seeds.start..seeds.start.saturating_add(1),
             );
-            for control in Control::ALL {
-                let outcome =
-                    plan.try_control(control, seeds.clone(), &plain, &mut |trial, seeds| {
-                        self.run(workload, trial, seeds)
-                    });
+            let mut caught = Vec::new();
+            for control in plan.controls() {
+                let outcome = plan.try_control(
+                    control,
+                    seeds.clone(),
+                    &plain,
+                    &caught,
+                    &mut |trial, seeds| self.run(workload, trial, seeds),
+                );
                 if interrupted() {
                     break;
                 }
-                progress.say(&format!("{}: {}", name(control), label(&outcome)));
-                rows.push(Row {
+                if matches!(outcome, Outcome::Caught { .. }) {
+                    caught.push(control);
+                }
+
+                let row = Row {
                     workload,
                     control,
+                    group: plan.group_of_control(control).map(str::to_owned),
                     outcome,
-                });
+                };
+                progress.say(&format!("{}: {}", name(&row), label(&row.outcome)));
+                rows.push(row);
             }
         }
         progress.finish();
@@ -104,8 +116,8 @@ impl Trials<'_> {
         self.runs += swept.totals.runs;
 
         let (scratch, unmodified) = (self.folder.join(SCRATCH), self.folder.join(UNMODIFIED));
-        let is_evidence =
-            !matches!(trial, Trial::Planted(_)) && swept.totals.answer() != Answer::Valid;
+        let is_planted = matches!(trial, Trial::Planted(_) | Trial::ForgedDuplicates);
+        let is_evidence = !is_planted && swept.totals.answer() != Answer::Valid;
         if scratch.exists() {
             let cleared = if is_evidence && !unmodified.exists() {
                 fs::rename(&scratch, unmodified)
@@ -196,43 +208,42 @@ fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) ->
         return Report::of_decision(title, &decide(Answer::Valid, vec![doubt], accepted), "");
     }
 
-    let has = |control, is_meant: fn(&Outcome) -> bool| {
+    let is_caught = |control| {
         rows.iter()
-            .any(|row| row.control == control && is_meant(&row.outcome))
+            .any(|row| row.control == control && matches!(row.outcome, Outcome::Caught { .. }))
     };
-    let (caught, mut open): (Vec<_>, Vec<_>) = Control::ALL
-        .into_iter()
-        .partition(|it| has(*it, |outcome| matches!(outcome, Outcome::Caught { .. })));
-    open.retain(|it| {
-        has(*it, |outcome| {
-            !matches!(outcome, Outcome::NotApplicable { .. })
-        })
-    });
+    let mut applicable: Vec<&Row> = Vec::new();
+    for row in rows {
+        let is_new = applicable.iter().all(|it| it.control != row.control);
+        if is_new && !matches!(row.outcome, Outcome::NotApplicable { .. }) {
+            applicable.push(row);
+        }
+    }
+    let (caught, open): (Vec<&Row>, Vec<&Row>) =
+        applicable.iter().partition(|row| is_caught(row.control));
 
     let mut doubts = Vec::new();
     if interrupted() {
         doubts.push(Doubt::Incomplete("not all controls were run".to_owned()));
     }
-    for (topic, is_about_disks) in [(Topic::Faults, true), (Topic::Operations, false)] {
-        let names = open
-            .iter()
-            .filter(|it| it.is_about_disks() == is_about_disks);
-        let names: Vec<_> = names.map(|control| name(*control)).collect();
-        if !names.is_empty() {
-            let text = format!("the test did not catch: {}", names.join(", "));
-            doubts.push(Doubt::Gap(Gap { topic, text }));
-        }
-    }
-    if caught.iter().all(|control| *control == Control::NodesDown) {
+    // One sentence names all controls that prevent a pass, and another those that the user has waived.
+    let (waived, required): (Vec<&Row>, Vec<&Row>) = open
+        .iter()
+        .partition(|row| accepted.contains(&topic(row.control)));
+    doubts.extend([required, waived].iter().filter_map(|it| not_caught(it)));
+    // Nodes that are down make operations fail, which does not show that a checker can.
+    let is_outage = |row: &&Row| matches!(row.control, Control::NodesDown | Control::IdleGroup(_));
+    if caught.iter().all(is_outage) {
         doubts.push(Doubt::Incomplete("no planted bug was caught".to_owned()));
     }
 
-    let applicable = counted((caught.len() + open.len()) as u64, "applicable control");
+    let applicable = counted(applicable.len() as u64, "applicable control");
     let headline = format!("the test caught {} of {applicable}", caught.len());
     let mut report = Report::of_decision(title, &decide(Answer::Valid, doubts, accepted), headline);
+    let has_several_workloads = rows.iter().any(|row| row.workload != rows[0].workload);
     for row in rows {
-        let mut what = name(row.control).to_owned();
-        if rows.len() > Control::ALL.len() {
+        let mut what = name(row);
+        if has_several_workloads {
             what += &format!(" ({})", row.workload);
         }
         report.facts.push(Fact::new(
@@ -254,15 +265,34 @@ fn shared_obstacle(rows: &[Row]) -> Option<&str> {
     reasons.collect::<Option<Vec<_>>>()?.first().copied()
 }
 
-fn name(control: Control) -> &'static str {
+/// Returns the doubt about controls that no workload has caught, if there are any.
+fn not_caught(rows: &[&Row]) -> Option<Doubt> {
+    let topic = topic(rows.first()?.control);
+    let names: Vec<_> = rows.iter().map(|row| name(row)).collect();
+    let text = format!("the test did not catch: {}", names.join(", "));
+    Some(Doubt::Gap(Gap { topic, text }))
+}
+
+/// Returns the topic under which `--accept-untested` waives a control.
+fn topic(control: Control) -> Topic {
     match control {
+        Control::IdleGroup(_) => Topic::Nodes,
+        _ if control.is_about_disks() => Topic::Faults,
+        _ => Topic::Operations,
+    }
+}
+
+fn name(row: &Row) -> String {
+    let name = match row.control {
         Control::IgnoredSyncs => "ignored syncs",
         Control::OlderData => "restart from older data",
         Control::DroppedWrite => "dropped write",
         Control::RepeatedWrite => "repeated write",
         Control::StaleRead => "stale read",
         Control::NodesDown => "all nodes down",
-    }
+        Control::IdleGroup(_) => &format!("idle {}", row.group.as_deref().unwrap_or_default()),
+    };
+    name.to_owned()
 }
 
 fn label(outcome: &Outcome) -> &'static str {
@@ -276,10 +306,14 @@ fn label(outcome: &Outcome) -> &'static str {
 
 fn details(row: &Row) -> String {
     let reason = match &row.outcome {
+        Outcome::Caught {
+            lost: Some(lost), ..
+        } => return format!("`{lost}` no longer succeeds"),
         Outcome::Caught { violated: None, .. } => return "no read succeeded".to_owned(),
         Outcome::Caught {
             seed,
             violated: Some(violated),
+            ..
         } => return format!("by {violated}, seed {seed}"),
         Outcome::Missed { reason }
         | Outcome::Inconclusive { reason }
@@ -291,6 +325,16 @@ fn details(row: &Row) -> String {
         Reason::NoKills => "the audit may not kill these nodes",
         Reason::NoSuitableOperation => "the runs had no operation that this could change",
         Reason::Allowed => &format!("workload {} allows this", row.workload),
+        Reason::AtLeastOnce => "the checkers do not reject duplicates, so they check at-least-once",
+        Reason::DuplicatesHidden => {
+            "the checkers reject duplicates, but no read showed one; does the read remove them?"
+        }
+        Reason::GroupUnobserved => {
+            "the test passes while this group does nothing; read and check the results of its work, or use \
+             `--accept-untested nodes`"
+        }
+        Reason::MayBeStandby => "the test passes without this group, which may be a standby",
+        Reason::Completed => "it exits before the run begins",
         Reason::NotDurable => {
             "the system fails a crash of all nodes anyway, and `survives` lacks `disk`"
         }
