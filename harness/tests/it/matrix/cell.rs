@@ -14,6 +14,12 @@ const BATCHES_MAX: u64 = 30;
 /// A subject that should be valid fails its cell after this many batches with an unknown verdict.
 const UNKNOWN_BATCHES_MAX: u64 = 4;
 
+/// Returns the batches in which a mistake must be found.
+pub(super) fn batches() -> Range<u64> {
+    let first = std::env::var("MATRIX_BATCH").map_or(0, |batch| batch.parse().unwrap());
+    first..first + BATCHES_MAX
+}
+
 /// One way of testing and one fault.
 pub(super) struct Cell {
     way: &'static str,
@@ -76,9 +82,8 @@ impl Cell {
     }
 
     fn find_failure(&self) -> Trial {
-        let first = std::env::var("MATRIX_BATCH").map_or(0, |batch| batch.parse().unwrap());
         let mut text = String::new();
-        for batch in first..first + BATCHES_MAX {
+        for batch in batches() {
             let trial = self.trial(batch);
             let outcome = self.outcome(trial);
             match outcome.verdict {

@@ -4,7 +4,7 @@ mod actor;
 mod asynchronous;
 mod maelstrom;
 mod protocols;
-mod server;
+pub(super) mod server;
 mod tickets;
 
 pub(super) use actor::actor;

@@ -1,17 +1,12 @@
-# The image is an empty folder, so Python comes from this machine.
 services:
   issuer: &node
-    image: empty
-    entrypoint: ["${prefix}/bin/python3", -IS, /app/server.py, "${mistake}"]
+    image: ./image
+    entrypoint: [/server, "${mistake}"]
     command: [n1, 0.0.0.0, "7000", issuer, "7000"]
     working_dir: /data
     expose: [7000]
-    volumes:
-      - /data
-      - ./server.py:/app/server.py:ro
-      - /lib:/lib:ro
-      - /lib64:/lib64:ro
-      - ${prefix}:${prefix}:ro
+    volumes: [/data]
+    restart: ${restart:-no}
 
   relay:
     <<: *node
@@ -26,4 +21,6 @@ x-tribunal:
     workloads: [unique-ids]
   operation:
     generate: {request: [NEXT]}
-  faults: {calm_ms: [300, 600], last_ms: [1500, 2000], settle_ms: 200}
+  output:
+    never: {line: made the mistake line}
+  faults: {calm_ms: [300, 600], last_ms: [1500, 2000], settle_ms: 200, recovery_ms: 15000}

@@ -1,19 +1,44 @@
-//! Audits `programs/server.py` in every way in which a server can be tested.
+//! Audits `programs/server.c` in every way in which a server can be tested.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
+use std::sync::LazyLock;
 use std::{env, fs};
 
 use crate::invocation::{Ended, PATH, Place};
 use crate::matrix::cell::{Outcome, Trial, Verdict};
 
 const SEEDS: u64 = 2;
-const LOAD: &str = "--clients=3 --time-limit=4";
+pub(in crate::matrix) const LOAD: &str = "--clients=3 --time-limit=4 --jobs=1";
+pub(in crate::matrix) const SUBJECT: &str = include_str!("../programs/subject.toml");
 
-fn place() -> Place {
-    let place = Place::with("server.py", include_str!("../programs/server.py"));
-    place.write("subject.toml", include_str!("../programs/subject.toml"));
+static EXECUTABLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let place = Place::with("server.c", include_str!("../programs/server.c"));
+    let compiled = Command::new("cc")
+        .args(["-static", "-pthread", "-Wall", "-o", "server", "server.c"])
+        .current_dir(place.path())
+        .status();
+    assert!(compiled.unwrap().success());
+    fs::read(place.path().join("server")).unwrap()
+});
+
+/// Returns a folder with the server, its subject file and its Compose file.
+pub(in crate::matrix) fn place() -> Place {
+    let place = Place::with("subject.toml", SUBJECT);
+    place.write("compose.yaml", include_str!("../programs/compose.yaml"));
+
+    let server = place.path().join("image/server");
+    fs::create_dir(place.path().join("image")).unwrap();
+    fs::write(&server, &*EXECUTABLE).unwrap();
+    fs::set_permissions(server, fs::Permissions::from_mode(0o755)).unwrap();
     place
+}
+
+/// Returns the arguments that audit the Compose file with this many nodes.
+pub(in crate::matrix) fn compose_arguments(mistakes: &str, nodes: usize) -> String {
+    let (relays, front) = (nodes - 1, if nodes == 1 { "issuer" } else { "relay" });
+    format!("compose.yaml --set mistake={mistakes} --set relays={relays} --set front={front}")
 }
 
 /// Returns the size of the cluster. Only n1 has state, so needless nodes would draw faults away from it.
@@ -54,20 +79,10 @@ pub(crate) fn server_real(trial: Trial) -> Outcome {
 }
 
 pub(crate) fn compose(trial: Trial) -> Outcome {
-    let place = place();
-    place.write("compose.yaml", include_str!("../programs/compose.yaml"));
-    fs::create_dir(place.path().join("empty")).unwrap();
-
-    let script = "import sys; print(f'prefix={sys.base_prefix}')";
-    let python = Command::new("python3").args(["-c", script]).output();
-    place.write(".env", python.unwrap().stdout);
-
-    let (flags, mistake, relays) = (trial.flags(SEEDS), trial.mistake(), nodes(trial) - 1);
-    let front = if relays == 0 { "issuer" } else { "relay" };
-    let variables = format!("--set mistake={mistake} --set relays={relays} --set front={front}");
+    let subject = compose_arguments(trial.mistake(), nodes(trial));
     run(
-        &place,
-        &format!("audit compose.yaml --image empty=empty {variables} {flags} {LOAD}"),
+        &place(),
+        &format!("audit {subject} {} {LOAD}", trial.flags(SEEDS)),
     )
 }
 
@@ -119,7 +134,11 @@ pub(crate) fn campaign(trial: Trial) -> Outcome {
 }
 
 pub(crate) fn pytest(trial: Trial) -> Outcome {
-    let place = place();
+    run_pytest(&place(), &virtual_flags(trial)).only_duplicates()
+}
+
+/// Audits `subject.toml` from a Python test.
+pub(in crate::matrix) fn run_pytest(place: &Place, flags: &str) -> Outcome {
     place.write("test_server.py", include_str!("../programs/test_server.py"));
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let binaries = Path::new(env!("CARGO_BIN_EXE_tribunal")).parent().unwrap();
@@ -133,7 +152,7 @@ pub(crate) fn pytest(trial: Trial) -> Outcome {
         .env("PATH", env::join_paths(path).unwrap())
         .env("PYTHONPATH", root.join("python"))
         .env("PYTHONDONTWRITEBYTECODE", "1")
-        .env("FLAGS", virtual_flags(trial))
+        .env("FLAGS", flags)
         .output();
     let ended = Ended::from(output.expect("pytest is missing; run `ci/install.sh linters`"));
 
@@ -145,5 +164,5 @@ pub(crate) fn pytest(trial: Trial) -> Outcome {
         Some(1) if text.contains("no result (exit code 64)") => Verdict::Refused,
         _ => panic!("{text}"),
     };
-    Outcome { verdict, text }.only_duplicates()
+    Outcome { verdict, text }
 }
