@@ -156,10 +156,10 @@ fn has_stalled(parent: &Path, seed: u64) -> bool {
         .is_some_and(|it| matches!(it.ending, Ending::Computes { .. }))
 }
 
-/// Returns whether the run went on until clients were answered after all faults.
+/// Returns whether the run went on until its recovery was judged. A system that does not recover would not in real time
+/// either.
 fn was_complete(verdict: &Verdict) -> bool {
-    let mut parts = verdict.parts.iter();
-    parts.any(|part| part.checker == LIVENESS && part.answer() == Answer::Valid)
+    verdict.parts.iter().any(|part| part.checker == LIVENESS)
 }
 
 /// Returns the first node whose clients never succeeded.
