@@ -42,6 +42,9 @@ pub(super) fn live(
     );
     recipe.ended(outcome);
     recipe.write(folder).map_err(|error| error.to_string())?;
+    if ending == Ending::TimeLimit {
+        return Err(format!("{ending}; raise --run-timeout"));
+    }
     if ending != COMPLETE {
         return Err(format!("{ending} {}", last_log_line(folder))
             .trim_end()
