@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::judge::{LIVENESS, with_signature};
 use tribunal_engine::quantity::counted;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
@@ -29,6 +29,12 @@ pub(super) struct Hang {
     pub(super) nodes: Vec<NodeId>,
     /// True if that is all nodes with clients.
     pub(super) is_total: bool,
+    /// The kind of operation that does not succeed, if that was found by the probes.
+    #[serde(default)]
+    pub(super) operation: Option<String>,
+    /// The last error. `None` if the final operations only timed out.
+    #[serde(default)]
+    pub(super) error: Option<String>,
     /// The threads of every node.
     pub(super) threads: Vec<Vec<ThreadState>>,
     /// The largest jump of a clock in the run.
@@ -38,14 +44,23 @@ pub(super) struct Hang {
 impl Hang {
     /// Returns the verdict, and writes the list of threads to the run's folder.
     pub(super) fn judge(&self, settings: &Settings, folder: &Path) -> Verdict {
-        let waited = Duration::from_micros(settings.tables.faults.recovery_us());
+        let waited = Duration::from_micros(settings.recovery_limit_us());
         let who = if self.is_total {
             "the cluster".to_owned()
         } else {
             Vec::from_iter(self.nodes.iter().map(|node| settings.label(*node))).join(" and ")
         };
+        let failure = match (&self.operation, &self.error) {
+            (Some(operation), _) => format!("completed no `{operation}`"),
+            (None, Some(_)) => "failed every request".to_owned(),
+            (None, None) => "answered nothing".to_owned(),
+        };
+        let error = self
+            .error
+            .as_ref()
+            .map_or(String::new(), |error| format!(" ({error})"));
         let what = format!(
-            "{who} answered nothing for {} s after all faults had ended",
+            "{who} {failure} for {} s after all faults had ended{error}",
             waited.as_secs()
         );
 
@@ -71,7 +86,11 @@ impl Hang {
         sentences.push(
             "If this is expected, set faults.recovery_ms or faults.needs_operator.".to_owned(),
         );
-        invalid(LIVENESS, self.nodes.clone(), sentences)
+        let verdict = invalid(LIVENESS, self.nodes.clone(), sentences);
+        match &self.operation {
+            Some(operation) => with_signature(verdict, operation),
+            None => verdict,
+        }
     }
 
     /// Describes the threads of the nodes that hang, those that have waited longest first.

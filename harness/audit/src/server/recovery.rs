@@ -1,18 +1,31 @@
-//! Tells a hang from a slow recovery, in virtual time.
+//! Waits until the system works again after the faults, and tells a hang from a slow recovery.
 //!
 //! For example, all faults end at second 10, and no final read is answered. Clients then ask again and again, less and
 //! less often. If the cluster answers at second 50, the final reads start over. If it has not by second 160, it hangs.
+//! [`probes`] do the same for all other kinds of operations.
+
+mod answers;
+mod fresh;
+mod kinds;
+mod probes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_engine::generator::{Call, Context, Generator, Next, Update, phases, scripted, seq};
-use tribunal_histories::{Kind, NodeId};
+use tribunal_histories::{Kind, NodeId, Value};
 
+use self::answers::Answers;
+use self::kinds::Kinds;
+pub(super) use self::kinds::{Ended, Problem};
 use super::codec::{CRASH, is_read};
 
 /// The longest wait for a node that refuses requests while others serve. It may have become a standby.
-const REFUSAL_MAX_US: u64 = 30_000_000;
+pub(super) const REFUSAL_MAX_US: u64 = 30_000_000;
+
+/// The time that probes get even if the final reads have used up the limit.
+const PROBING_MIN_US: u64 = 15_000_000;
 
 /// The shortest and the longest pause between two rounds of requests.
 const PAUSE_US: (u64, u64) = (500_000, 10_000_000);
@@ -25,14 +38,26 @@ enum Response {
     Answer,
 }
 
+/// How long a run waits for the system after its faults, in microseconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Patience {
+    /// For an answer to the final operations. `None` if they are not repeated.
+    pub(super) finals_us: Option<u64>,
+    /// For a node that refuses them while others serve.
+    pub(super) refusal_us: u64,
+    /// For the probes. `None` if there are none.
+    pub(super) probes_us: Option<u64>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
     /// The node of each client.
     clients: Vec<NodeId>,
     /// The nodes at which an operation has succeeded.
     served: BTreeSet<NodeId>,
-    /// When the faults ended, and how long the cluster may take from then on. `None` if it is not waited for.
-    wait_us: Option<(u64, u64)>,
+    patience: Patience,
+    /// When the faults ended, or the probes that precede the final operations.
+    since_us: u64,
     responses: BTreeMap<NodeId, Response>,
     /// A final operation that may be made again.
     request: Option<Call>,
@@ -40,24 +65,112 @@ pub(super) struct Recovery {
     has_unique_call: bool,
     /// The nodes that hang.
     pub(super) hung: Vec<NodeId>,
+    /// The last error of a final operation that was not a timeout.
+    pub(super) error: Option<Value>,
+    pub(super) kinds: Kinds,
+    pub(super) answers: Answers,
+    /// True if final operations have preceded the probes.
+    has_read_first: bool,
+    /// The number of operations of clients before the faults ended.
+    pub(super) ended_before_heal: usize,
+    /// The period of the probes, and their number.
+    pub(super) probing_us: Range<u64>,
+    pub(super) probes: usize,
+    /// The different final operations that clients have made, each with its thread.
+    pub(super) finals: Vec<(usize, Call)>,
+    /// True if the run follows a script, which may lack final operations on purpose.
+    pub(super) is_scripted: bool,
 }
 
 fn is_read_only(call: &Call) -> bool {
     is_read(call) || ["txn", "drain"].contains(&call.function)
 }
 
+fn is_repeatable(call: &Call) -> bool {
+    is_read_only(call) || call.value.is_nil()
+}
+
 impl Recovery {
-    /// Begins to wait for the cluster.
-    pub(super) fn begin(&mut self, now_us: u64, limit_us: u64) {
-        self.wait_us = (!self.served.is_empty()).then_some((now_us, limit_us));
+    /// Begins to wait for the cluster, after this many faults and their ends.
+    pub(super) fn begin(&mut self, now_us: u64, faults: usize, mut patience: Patience) {
+        if self.served.is_empty() {
+            patience.finals_us = None;
+        }
+        (self.since_us, self.patience) = (now_us, patience);
+        self.kinds.healed_faults = Some(faults);
     }
 
-    /// Records the end of an operation, which `is_timeout` if its client never replied.
-    pub(super) fn record(&mut self, node: NodeId, call: &Call, kind: Kind, is_timeout: bool) {
+    /// Returns false if there must be no probes.
+    fn begin_probes(&mut self, now_us: u64) -> bool {
+        let (Some(limit_us), []) = (self.patience.probes_us, &*self.hung) else {
+            return false;
+        };
+        let earliest_us = now_us + limit_us.min(PROBING_MIN_US);
+        self.kinds.deadline_us = Some(earliest_us.max(self.since_us + limit_us));
+        self.probing_us = now_us..u64::MAX;
+        self.has_read_first = !self.finals.is_empty();
+        true
+    }
+
+    fn end_probes(&mut self, now_us: u64) {
+        if !self.is_probing() {
+            return;
+        }
+        self.probing_us.end = now_us;
+        // If the probes have succeeded in time, they take none from the final operations.
+        if !self.kinds.is_late(now_us) {
+            self.since_us += now_us - self.probing_us.start;
+        }
+    }
+
+    /// Returns the period whose operations a script leaves out: the probes, and the repeated reads after them.
+    pub(super) fn unscripted_us(&self) -> Range<u64> {
+        if self.has_read_first {
+            self.probing_us.start..u64::MAX
+        } else {
+            self.probing_us.clone()
+        }
+    }
+
+    pub(super) fn is_probing(&self) -> bool {
+        self.probing_us.end == u64::MAX
+    }
+
+    /// Records whether a node has served. That is all that counts of an operation before the workload.
+    pub(super) fn note_served(&mut self, node: NodeId, kind: Kind) {
         if kind == Kind::Ok {
             self.served.insert(node);
         }
-        if self.wait_us.is_none() || call.function == CRASH {
+    }
+
+    /// Records the end of an operation of a client.
+    pub(super) fn record(&mut self, ended: &Ended<'_>) {
+        let &Ended {
+            node,
+            call,
+            kind,
+            is_timeout,
+            ..
+        } = ended;
+        self.note_served(node, kind);
+        self.kinds.record(ended);
+        if self.kinds.healed_faults.is_none() {
+            self.ended_before_heal += 1;
+            return;
+        }
+
+        if kind == Kind::Ok {
+            self.answers.serving.insert(node);
+        }
+        if self.is_probing() {
+            self.probes += 1;
+            return;
+        }
+        // A probe may have overwritten what the first reads have missed.
+        if !self.has_read_first {
+            self.answers.record(node, call, kind);
+        }
+        if self.patience.finals_us.is_none() || call.function == CRASH {
             return;
         }
 
@@ -68,6 +181,9 @@ impl Recovery {
             Kind::Fail if !is_read_only(call) => Response::Answer,
             _ => Response::Error,
         };
+        if response == Response::Error {
+            self.error = Some(ended.value.clone());
+        }
         let best = self.responses.entry(node).or_insert(response);
         *best = response.max(*best);
     }
@@ -93,11 +209,11 @@ impl Recovery {
 
     /// Returns the next round of requests, if another one is worthwhile.
     fn next_round(&self, now_us: u64) -> Option<Box<dyn Generator>> {
-        let ((since_us, limit_us), request) = self.wait_us.zip(self.request.as_ref())?;
-        let (waited_us, unanswered) = (now_us - since_us, self.unanswered());
+        let (limit_us, request) = self.patience.finals_us.zip(self.request.as_ref())?;
+        let (waited_us, unanswered) = (now_us - self.since_us, self.unanswered());
         let may_return = !unanswered.is_empty()
             && unanswered.is_subset(&self.served)
-            && waited_us < REFUSAL_MAX_US.min(limit_us);
+            && waited_us < self.patience.refusal_us.min(limit_us);
         // A shrunk script may lack the final reads of some nodes.
         let has_failure = self.responses.values().any(|it| *it != Response::Answer);
         if !(has_failure && (may_return || self.seems_hung())) {
@@ -115,9 +231,8 @@ impl Recovery {
 
     /// Gives up if an operation that began after the time limit has failed too.
     fn give_up_if_late(&mut self, began_us: u64) {
-        let is_late = self
-            .wait_us
-            .is_some_and(|(since_us, limit_us)| began_us >= since_us + limit_us);
+        let limit_us = self.patience.finals_us;
+        let is_late = limit_us.is_some_and(|limit_us| began_us >= self.since_us + limit_us);
         let are_all_asked = self
             .clients
             .iter()
@@ -206,7 +321,11 @@ impl Generator for UntilRecovered {
         }
 
         self.began_us.insert(thread, context.time_us);
-        if !is_read_only(call) && !call.value.is_nil() {
+        let attempt = (thread, call.clone());
+        if thread < recovery.clients.len() && !recovery.finals.contains(&attempt) {
+            recovery.finals.push(attempt);
+        }
+        if !is_repeatable(call) {
             recovery.has_unique_call = true;
         } else if call.function != CRASH {
             recovery.request.get_or_insert_with(|| call.clone());
@@ -217,7 +336,6 @@ impl Generator for UntilRecovered {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::generator::{Interpreter, once};
-    use tribunal_histories::Value;
 
     use super::*;
 
@@ -227,8 +345,13 @@ mod tests {
     fn outcome(respond: fn(usize, u64) -> Response) -> (Vec<usize>, usize) {
         let read = Call::new("read", Value::Nil, Value::Nil);
         let recovery = SharedRecovery::new(NodeId::all(3).collect());
-        NodeId::all(3).for_each(|node| recovery.lock().record(node, &read, Kind::Ok, false));
-        recovery.lock().begin(0, 150 * SECOND);
+        NodeId::all(3).for_each(|node| recovery.lock().note_served(node, Kind::Ok));
+        let patience = Patience {
+            finals_us: Some(150 * SECOND),
+            refusal_us: REFUSAL_MAX_US,
+            probes_us: None,
+        };
+        recovery.lock().begin(0, 0, patience);
 
         let mut clients = Interpreter::new(recovery.extend(once(read).each_thread()), 3, 0);
         let (mut now_us, mut answers) = (0, 0);
@@ -241,10 +364,15 @@ mod tests {
                     } else {
                         Kind::Fail
                     };
-                    let node = NodeId::from_index(it.thread);
-                    recovery
-                        .lock()
-                        .record(node, &it.call, kind, response == Response::Timeout);
+                    recovery.lock().record(&Ended {
+                        node: NodeId::from_index(it.thread),
+                        call: &it.call,
+                        kind,
+                        value: &Value::Nil,
+                        is_timeout: response == Response::Timeout,
+                        at_us: now_us,
+                        faults: 0,
+                    });
                     clients.complete(now_us, it.thread, kind, &Value::Nil);
                     answers += usize::from(kind == Kind::Ok);
                 }

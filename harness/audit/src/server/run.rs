@@ -8,15 +8,15 @@ use tribunal_engine::generator::{phases, sleep};
 use tribunal_engine::nemesis::Nemesis;
 use tribunal_engine::system::SystemUnderTest;
 use tribunal_engine::system::drive::{Options, drive};
-use tribunal_histories::Kind;
 
 use super::cluster::Cluster;
 use super::earlier_faults;
 use super::ended_run::EndedRun;
 use super::failure::failed;
 use super::plan::Plan;
+use crate::embedded;
 use crate::ending::{SCRIPTS, attributed_to};
-use crate::world::{as_scripted, keep_script};
+use crate::world::{as_scripted, given_script, keep_script};
 
 /// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
 const FINAL_PAUSE_US: u64 = 100_000;
@@ -45,7 +45,7 @@ pub(super) fn make(
     cluster.begin();
 
     // After the last fault, the system is left alone for a while. Then everything is read.
-    let settle = sleep(1_000 * plan.settings.tables.faults.settle_ms.unwrap_or(1_000));
+    let settle = sleep(plan.settings.tables.faults.settle_us());
     let reads = workload.final_generator.back_off(FINAL_PAUSE_US);
     let mut options = Options {
         generator: workload.generator.until(Arc::clone(&cluster.is_over)),
@@ -61,8 +61,17 @@ pub(super) fn make(
         options.nemesis = Nemesis::default();
     }
     let mut options = as_scripted(plan.time, options);
-    options.final_generator =
-        cluster.until_checkers_hold(cluster.recovery.extend(options.final_generator));
+    options.final_generator = cluster.recovery.extend(options.final_generator);
+    // The final operations of a Rust test already continue until each kind has succeeded.
+    if plan.has_clients() && embedded::host().is_none() {
+        let is_over = Arc::clone(&cluster.is_over);
+        options = cluster
+            .recovery
+            .add_probes(options, plan, &listing, is_over);
+    }
+    cluster.recovery.lock().is_scripted =
+        given_script(plan.time).is_some_and(|it| it.workload_until_us.is_none());
+    options.final_generator = cluster.until_checkers_hold(options.final_generator);
 
     let mut driven = drive(&mut cluster, options, stop);
     let folder = plan.directory.join(seed.to_string());
@@ -70,15 +79,16 @@ pub(super) fn make(
     keep_script(
         plan.time,
         &folder,
-        &cluster.run_log,
+        &cluster
+            .run_log
+            .without(&cluster.recovery.lock().unscripted_us()),
         &driven,
         plan.threads(),
         cluster.steering.warm_up,
     );
 
-    if let Some(healed_after) = driven.healed_after {
-        let events = cluster.run_log.events()[..healed_after].iter();
-        let begun = events.filter(|event| event.kind == Kind::Invoke).count();
+    if driven.healed_after.is_some() {
+        let begun = cluster.recovery.lock().ended_before_heal;
         cluster.evidence.omissions.extend(listing.omission(begun));
     }
     cluster.end(&mut driven.faults);

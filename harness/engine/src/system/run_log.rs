@@ -1,5 +1,7 @@
 //! The log of an audit. It records the clients' events, the faults, and the steps in between.
 
+use std::ops::Range;
+
 use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
 
 use crate::generator::Call;
@@ -127,6 +129,31 @@ impl RunLog {
     /// Returns the faults so far and the events that ended them, each with its time in microseconds.
     pub fn faults(&self) -> &[(u64, Fault)] {
         &self.faults
+    }
+
+    /// Returns the events, faults and holds without a period after the faults, in microseconds. Later events move up.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without(&self, period_us: &Range<u64>) -> Self {
+        let time_us = |event: &EventRecord| event.time_ns.unwrap_or_default() / 1_000;
+        let kept = self
+            .events
+            .iter()
+            .filter(|it| !period_us.contains(&time_us(it)));
+        let mut events: Vec<_> = kept.cloned().collect();
+        for event in events.iter_mut().filter(|it| time_us(it) >= period_us.end) {
+            event.time_ns = event
+                .time_ns
+                .map(|it| it - 1_000 * (period_us.end - period_us.start));
+        }
+
+        Self {
+            events,
+            faults: self.faults.clone(),
+            holds: self.holds.clone(),
+            healed_us: self.healed_us,
+            ..Self::default()
+        }
     }
 
     /// Returns a digest of all steps and events.

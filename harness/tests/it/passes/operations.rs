@@ -20,11 +20,7 @@ fn a_workload_program_is_read_to_its_end() {
             "0 => of 9,000 listed operations",
             true,
         ),
-        (
-            format!("{last}; {writes}"),
-            "0 => program was stopped",
-            true,
-        ),
+        (format!("{last}; {writes}"), "0 => VALID", true),
         (
             format!("{last}; {writes} | head; exit 3"),
             "2 => exit status: 3",

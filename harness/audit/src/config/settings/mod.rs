@@ -356,15 +356,32 @@ impl Settings {
 
     /// Returns the keys that the file sets, of those that have no effect in real time.
     pub fn keys_of_virtual_time(&self) -> Vec<&'static str> {
-        let faults = &self.tables.faults;
-        let recovery = faults.recovery_ms.map(|_| "faults.recovery_ms");
-        let values = faults.value_bytes_max.map(|_| "faults.value_bytes_max");
-        recovery.into_iter().chain(values).collect()
+        let values = self.tables.faults.value_bytes_max;
+        Vec::from_iter(values.map(|_| "faults.value_bytes_max"))
     }
 
-    /// Returns the time for which a run in virtual time waits until the cluster answers again.
+    /// Returns the time for which a run in virtual time waits until the system works again.
     pub fn recovery_limit(&self) -> Duration {
-        Duration::from_micros(self.tables.faults.recovery_us())
+        Duration::from_micros(self.recovery_limit_us())
+    }
+
+    /// Returns the same in microseconds. It covers every wait that the file asks for.
+    pub(crate) fn recovery_limit_us(&self) -> u64 {
+        let faults = &self.tables.faults;
+        let waits_us = faults.settle_us().max(self.eventually_us());
+        waits_us.max(faults.recovery_us())
+    }
+
+    /// Returns the time for which a run in real time waits, if the file says how long the system may need.
+    pub(crate) fn declared_recovery_us(&self) -> Option<u64> {
+        let faults = &self.tables.faults;
+        let declared_us = faults.declared_recovery_us().unwrap_or_default();
+        let limit_us = declared_us.max(self.eventually_us());
+        (limit_us > 0).then(|| limit_us.max(faults.settle_us()))
+    }
+
+    fn eventually_us(&self) -> u64 {
+        u64::try_from(self.eventually_limit().as_micros()).unwrap_or(u64::MAX)
     }
 
     /// Returns the longest time for which a run waits until its checkers hold.
@@ -398,6 +415,9 @@ impl Settings {
             + Duration::from_millis(setup_ms)
             + commands
             + self.eventually_limit()
+            // The system may settle both before and after the probes.
+            + 2 * Duration::from_micros(self.tables.faults.settle_us())
+            + Duration::from_micros(self.declared_recovery_us().unwrap_or_default())
     }
 
     /// Returns how long a client waits for an answer, in microseconds.

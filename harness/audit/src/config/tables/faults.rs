@@ -24,7 +24,7 @@ pub(crate) struct FaultsTable {
     pub(crate) calm_ms: Option<Spanned<[u64; 2]>>,
     pub(crate) last_ms: Option<Spanned<[u64; 2]>>,
     pub(crate) settle_ms: Option<u64>,
-    /// The time after the last fault from which a cluster that answers nothing hangs.
+    /// The time after the last fault within which the system must work again.
     pub(crate) recovery_ms: Option<NonZeroU32>,
     /// The families of faults from which it need not recover by itself.
     pub(crate) needs_operator: Vec<Text>,
@@ -56,9 +56,21 @@ const DEFAULT_TARGETS: [&str; 2] = ["one", "primaries"];
 /// The default of `recovery_ms`. TCP and gRPC back off for up to two minutes.
 const RECOVERY_MS: u64 = 150_000;
 
+/// The default of `settle_ms`.
+const SETTLE_MS: u64 = 1_000;
+
 impl FaultsTable {
     pub(crate) fn recovery_us(&self) -> u64 {
-        1_000 * self.recovery_ms.map_or(RECOVERY_MS, |it| it.get().into())
+        self.declared_recovery_us().unwrap_or(1_000 * RECOVERY_MS)
+    }
+
+    pub(crate) fn declared_recovery_us(&self) -> Option<u64> {
+        self.recovery_ms.map(|it| 1_000 * u64::from(it.get()))
+    }
+
+    /// Returns the pause before the final operations.
+    pub(crate) fn settle_us(&self) -> u64 {
+        self.settle_ms.unwrap_or(SETTLE_MS).saturating_mul(1_000)
     }
 
     /// Registers the user's faults, and checks the names in `needs_operator`.

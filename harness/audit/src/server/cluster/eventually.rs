@@ -17,7 +17,7 @@ use tribunal_histories::{EventRecord, Kind, Process};
 use super::Cluster;
 use crate::config::tables::CheckerTable;
 use crate::server::plugins::checker::{Wait, check_eventually};
-use crate::server::recovery::to_the_end;
+use crate::server::recovery::{SharedRecovery, to_the_end};
 
 /// The shortest pause between two rounds.
 const PAUSE_MIN_US: u64 = 500_000;
@@ -60,6 +60,7 @@ impl SharedPhase {
 #[derive(Clone)]
 struct Rounds {
     phase: SharedPhase,
+    recovery: SharedRecovery,
     current: Box<dyn Generator>,
     attempts: Vec<Attempt>,
 }
@@ -88,6 +89,9 @@ impl Generator for Rounds {
 
     fn update(&mut self, context: &mut Context, event: &Update<'_>) {
         self.current.update(context, event);
+        if self.recovery.lock().is_probing() {
+            return;
+        }
 
         let (thread, call) = (event.invocation.thread, &event.invocation.call);
         let mut attempts = self.attempts.iter_mut();
@@ -124,6 +128,7 @@ impl Cluster {
 
         Box::new(Rounds {
             phase: self.final_phase.clone(),
+            recovery: self.recovery.clone(),
             current: to_the_end(operations),
             attempts: Vec::new(),
         })
@@ -152,13 +157,19 @@ impl Cluster {
         };
         *self.final_phase.lock() = deadline_us.map_or(Phase::Done, |deadline_us| {
             let now_us = self.now_us();
-            let waited_us = now_us - self.run_log.healed_us();
+            let waited_us = now_us - self.quiet_since_us();
             let pause_us = waited_us
                 .max(PAUSE_MIN_US)
                 .min(deadline_us.saturating_sub(now_us));
             let calls = attempts.into_iter().map(|it| (0, it.thread, it.call));
             Phase::Repeating(seq([sleep(pause_us), scripted(calls)]))
         });
+    }
+
+    /// Returns when the system got its last work: at the end of the faults, or of the probes.
+    fn quiet_since_us(&self) -> u64 {
+        let probed_us = self.recovery.lock().probing_us.end;
+        self.run_log.healed_us().max(probed_us)
     }
 
     /// Ends the wait of each checker that holds or is overdue. Returns the earliest deadline of the others.
@@ -171,6 +182,15 @@ impl Cluster {
             .min()
             .unwrap_or(until_us);
 
+        let (probing_us, lacks_reads) = {
+            let recovery = self.recovery.lock();
+            let needs_reads = self.plan.has_clients() && !recovery.is_scripted;
+            (
+                recovery.probing_us.clone(),
+                needs_reads && recovery.finals.is_empty(),
+            )
+        };
+
         let mut deadlines_us = Vec::new();
         for (name, table) in &settings.tables.checker {
             let Some(limit_ms) = table
@@ -179,13 +199,15 @@ impl Cluster {
             else {
                 continue;
             };
-            let deadline_us = since_us + 1_000 * u64::from(limit_ms.get());
+            let deadline_us = self.quiet_since_us() + 1_000 * u64::from(limit_ms.get());
             let wait = Wait {
                 since_us,
                 until_us,
                 threads: self.plan.threads(),
                 is_overdue: oldest_us >= deadline_us,
                 is_answered: are_answered(attempts),
+                lacks_reads,
+                probing_us: (probing_us.start, probing_us.end),
             };
 
             let is_decided =
@@ -209,11 +231,16 @@ impl Cluster {
         let events = self.run_log.events().iter().filter(|it| !is_command(it));
         let history = history_of(events.cloned().collect());
 
+        // Waiting brings no reads that the workload does not have.
+        let wait = Wait {
+            lacks_reads: false,
+            ..*wait
+        };
         let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
         let log = format!("checker-{name}");
         let start = self.program(None, table.command.get_ref(), &BTreeMap::new(), &log);
         start.is_ok_and(|start| {
-            check_eventually(name, &start, timeout, &history, Some(wait)).answer() == Answer::Valid
+            check_eventually(name, &start, timeout, &history, Some(&wait)).answer() == Answer::Valid
         })
     }
 }

@@ -1,36 +1,79 @@
 //! Waits for a cluster after its faults, and records where its threads wait if it hangs.
 
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{Fault, Selection};
 use tribunal_engine::system::SystemUnderTest;
-use tribunal_histories::NodeId;
+use tribunal_histories::{NodeId, Value};
 use tribunal_virtual_time::threads;
 
 use super::Cluster;
-use crate::Time;
+use crate::output::shown;
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
 use crate::server::hang::Hang;
+use crate::server::recovery::{Patience, Problem, REFUSAL_MAX_US};
+use crate::{Time, embedded};
+
+/// How long probes are repeated if the file sets no time, and their failure would prove nothing.
+const SHORT_WAIT_US: u64 = 15_000_000;
+
+/// Returns the error of an operation as a part of a sentence.
+fn error_text(error: &Value) -> String {
+    match error.as_name() {
+        Some(text) => shown(text),
+        None if error.is_nil() => "no reason given".to_owned(),
+        None => shown(&error.to_string()),
+    }
+}
 
 impl Cluster {
+    /// Returns whether a system that does not recover in time is certainly wrong.
+    fn can_prove_hang(&self) -> bool {
+        self.plan.time == Time::Virtual && self.plan.trial.is_none()
+    }
+
+    fn patience(&self) -> Patience {
+        let settings = &self.plan.settings;
+        if self.failure.is_some() || !self.crashed.is_empty() {
+            return Patience::default();
+        }
+        if self.fault_for_operator().is_some() {
+            return Patience {
+                probes_us: Some(0),
+                ..Patience::default()
+            };
+        }
+
+        let limit_us = if self.can_prove_hang() {
+            Some(settings.recovery_limit_us())
+        } else {
+            settings.declared_recovery_us()
+        };
+        let faults = &settings.tables.faults;
+        let declared_us = faults.declared_recovery_us();
+        let short_us = declared_us.unwrap_or(SHORT_WAIT_US + faults.settle_us());
+        Patience {
+            finals_us: limit_us,
+            refusal_us: declared_us.unwrap_or(REFUSAL_MAX_US),
+            probes_us: Some(limit_us.unwrap_or_default().max(short_us)),
+        }
+    }
+
     /// Waits until all nodes are healthy after the last fault.
     pub(super) fn await_recovery(&mut self, stop: &dyn Fn() -> bool) {
-        let is_patient = self.has_begun
-            && self.plan.time == Time::Virtual
-            && self.plan.trial.is_none()
-            && self.failure.is_none()
-            && self.first_crash.is_none();
-        let (since_us, limit_us) = (
-            self.now_us(),
-            self.plan.settings.tables.faults.recovery_us(),
-        );
-        let must_recover = is_patient && self.fault_for_operator().is_none();
-        if must_recover {
-            self.recovery.lock().begin(since_us, limit_us);
+        let (since_us, patience) = (self.now_us(), self.patience());
+        if self.has_begun {
+            let faults = self.run_log.faults().len();
+            self.recovery.lock().begin(since_us, faults, patience);
         }
+        let is_patient = self.has_begun
+            && patience.probes_us.is_some()
+            && (self.can_prove_hang() || patience.finals_us.is_some());
 
         loop {
             self.nodes
@@ -41,12 +84,12 @@ impl Cluster {
                 .nodes
                 .iter()
                 .any(|it| matches!(it.health.get(), Some(Err(_))));
-            if !is_patient || !has_timed_out || self.first_crash.is_some() || stop() {
+            if !is_patient || !has_timed_out || !self.crashed.is_empty() || stop() {
                 return;
             }
 
             let failure = self.failure.take();
-            if !must_recover || self.now_us() >= since_us + limit_us {
+            if self.now_us() >= since_us + patience.finals_us.unwrap_or_default() {
                 // The final reads show whether the whole cluster hangs.
                 self.unhealthy = failure;
                 return;
@@ -68,8 +111,9 @@ impl Cluster {
     /// Records how the recovery has ended.
     pub(super) fn judge_recovery(&mut self, coverage: &mut Coverage) {
         let unhealthy = self.unhealthy.take();
+        let problems = self.problems();
         if let Some(fault) = self.fault_for_operator() {
-            let mut is_down = unhealthy.is_some();
+            let mut is_down = unhealthy.is_some() || !problems.is_empty();
             for node in coverage.nodes.values_mut().filter(|it| it.last.ok == 0) {
                 is_down |= std::mem::take(&mut node.last).total() > 0;
             }
@@ -79,12 +123,90 @@ impl Cluster {
             return;
         }
 
-        let hung = self.recovery.lock().hung.clone();
-        if hung.is_empty() {
-            self.failure = self.failure.take().or(unhealthy);
+        let (hung, error) = {
+            let recovery = self.recovery.lock();
+            (recovery.hung.clone(), recovery.error.clone())
+        };
+        if !hung.is_empty() && self.can_prove_hang() {
+            // A minority hangs only by timeouts.
+            let is_total = self.client_nodes().len() == hung.len();
+            let error = if is_total { error } else { None };
+            self.record_hang(hung, None, error.as_ref());
             return;
         }
 
+        self.check_final_operations();
+        for (operation, problem) in problems {
+            self.report(shown(operation), problem);
+        }
+        if self.hang.is_none() {
+            self.failure = self.failure.take().or(unhealthy);
+        }
+    }
+
+    fn client_nodes(&self) -> BTreeSet<NodeId> {
+        self.plan.client_nodes().into_iter().collect()
+    }
+
+    /// Lists the kinds of operations that are not known to work again, if the probes have run to their end.
+    fn problems(&self) -> Vec<(&'static str, Problem)> {
+        let recovery = self.recovery.lock();
+        if recovery.probing_us.is_empty()
+            || recovery.is_probing()
+            || self.is_over.load(Ordering::Relaxed)
+        {
+            return Vec::new();
+        }
+        recovery.kinds.problems(self.client_nodes().len())
+    }
+
+    fn report(&mut self, operation: String, problem: Problem) {
+        let omission = match problem {
+            Problem::Stuck { node, error } if self.can_prove_hang() => {
+                if self.hang.is_none() {
+                    let nodes = node.map_or_else(|| self.client_nodes(), |node| [node].into());
+                    self.record_hang(nodes.into_iter().collect(), Some(operation), Some(&error));
+                }
+                return;
+            }
+            Problem::Stuck { node, error } | Problem::Failing { node, error } => {
+                Omission::OperationNotRecovered {
+                    operation,
+                    node: node.map(|node| self.plan.settings.label(node)),
+                    error: error_text(&error),
+                }
+            }
+            Problem::Refused { error } => Omission::OperationRefused {
+                operation,
+                error: error_text(&error),
+            },
+            Problem::NotTried { has_other_update } => Omission::OperationNotRetried {
+                operation,
+                has_other_update,
+            },
+        };
+        self.evidence.omit(omission);
+    }
+
+    /// Records a final operation that got no answer. A Rust test has its own rule for these.
+    fn check_final_operations(&mut self) {
+        if embedded::host().is_some() {
+            return;
+        }
+        let label = |node| self.plan.settings.label(node);
+        let unanswered = self.recovery.lock().answers.unanswered(label);
+        if let Some(operation) = unanswered {
+            self.evidence
+                .omit(Omission::FinalOperationFailed { operation });
+        }
+    }
+
+    fn record_hang(
+        &mut self,
+        nodes: Vec<NodeId>,
+        operation: Option<String>,
+        error: Option<&Value>,
+    ) {
         // Other nodes may be what these are waiting for.
         let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
         let jumps = self.run_log.faults().iter().map(|(_, fault)| match fault {
@@ -93,12 +215,10 @@ impl Cluster {
         });
         self.hang = Some(Hang {
             threads: NodeId::all(self.nodes.len()).map(threads_of).collect(),
-            is_total: self
-                .plan
-                .client_nodes()
-                .iter()
-                .all(|node| hung.contains(node)),
-            nodes: hung,
+            is_total: self.client_nodes().len() == nodes.len(),
+            nodes,
+            operation,
+            error: error.map(error_text),
             clock_jump: Duration::from_micros(jumps.max().unwrap_or_default()),
         });
     }

@@ -25,6 +25,7 @@ use crate::output::shown;
 use crate::platform::process::program::TICK;
 use crate::server::codec::{self, CRASH, is_read};
 use crate::server::plugins::leader::LeaderWatch;
+use crate::server::recovery::Ended;
 use crate::{Time, embedded};
 
 /// If this many clients exit before any client has replied, the run is aborted.
@@ -231,7 +232,19 @@ impl Cluster {
 
         let node = self.plan.settings.node_of_client(thread);
         let is_timeout = std::mem::take(&mut self.clients[thread].has_timed_out);
-        self.recovery.lock().record(node, &call, kind, is_timeout);
+        if self.has_begun {
+            self.recovery.lock().record(&Ended {
+                node,
+                call: &call,
+                kind,
+                value: &value,
+                is_timeout,
+                at_us: self.now_us(),
+                faults: self.run_log.faults().len(),
+            });
+        } else {
+            self.recovery.lock().note_served(node, kind);
+        }
         if kind == Kind::Ok {
             self.nodes[node.index()].has_served();
         }

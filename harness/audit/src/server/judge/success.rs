@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::holds;
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_histories::{EventRecord, History, Kind, Outcome};
+use tribunal_histories::{EventRecord, History, Kind};
 
 use crate::output::shown;
-use crate::server::codec::CRASH;
 
 /// The property that some operation succeeds.
 const SUCCESS: &str = "success";
@@ -79,41 +78,6 @@ pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
     (verdict, warnings)
 }
 
-/// Names an operation after the first `since` events to which no client got an answer, although others did. A read that
-/// fails has no answer, but any other operation may be refused by right.
-pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String> {
-    let mut answered: BTreeMap<String, bool> = BTreeMap::new();
-    for operation in history.operations().filter(|it| it.invoked >= since) {
-        let function = history
-            .function(operation.function)
-            .trim_start_matches("final-");
-        if function == CRASH {
-            continue;
-        }
-
-        let object = history.value(if function == "txn" {
-            operation.input
-        } else {
-            operation.key
-        });
-        let name = match object.as_name() {
-            _ if object.is_nil() => function.to_owned(),
-            Some(key) => format!("{function} {key}"),
-            None => format!("{function} {object}"),
-        };
-
-        let is_read = ["read", "local-read", "poll", "drain", "txn"].contains(&function);
-        *answered.entry(name).or_default() |=
-            operation.outcome == Outcome::Ok || operation.outcome == Outcome::Fail && !is_read;
-    }
-
-    let (name, _) = answered.iter().find(|(_, is_answered)| !**is_answered)?;
-    answered
-        .values()
-        .any(|is_answered| *is_answered)
-        .then(|| shown(name))
-}
-
 /// Returns how many operations did not succeed, and the most frequent error: `259 of 259 failed with 'connection
 /// refused'`.
 fn failures(all: u64, failed: u64, reasons: &BTreeMap<String, u64>) -> String {
@@ -150,33 +114,6 @@ mod tests {
         let (verdict, _) = succeeded(&history_of(events.collect()));
         let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
         format!("{answer}: {sentences}")
-    }
-
-    #[test]
-    fn a_final_operation_needs_one_answer() {
-        let unanswered = |function, end| {
-            let operations = (0..).zip([
-                ("read", "x", Kind::Fail),
-                ("read", "x", Kind::Ok),
-                (function, "y", end),
-            ]);
-            let events = operations.flat_map(|(client, (function, key, end))| {
-                [Kind::Invoke, end].map(|kind| {
-                    EventRecord::new(
-                        Process::Client(client),
-                        kind,
-                        function,
-                        Value::text(key),
-                        Value::Nil,
-                    )
-                })
-            });
-            unanswered_final(&history_of(events.collect()), 0)
-        };
-        assert_eq!(unanswered("read", Kind::Fail).unwrap(), "read y");
-        assert_eq!(unanswered("release", Kind::Info).unwrap(), "release y");
-        assert_eq!(unanswered("release", Kind::Fail), None);
-        assert_eq!(unanswered(CRASH, Kind::Info), None);
     }
 
     #[test]

@@ -59,6 +59,12 @@ pub(crate) struct Wait {
     pub(crate) is_overdue: bool,
     /// True if each operation of that round succeeded for some client. Otherwise, a checker may hold for lack of data.
     pub(crate) is_answered: bool,
+    /// True if the workload has no final operations.
+    #[serde(default)]
+    pub(crate) lacks_reads: bool,
+    /// When the probes began and ended. They are not repetitions, even if some are equal.
+    #[serde(default)]
+    pub(crate) probing_us: (u64, u64),
 }
 
 impl Wait {
@@ -69,6 +75,9 @@ impl Wait {
         let (mut latest, mut hidden) = (Vec::new(), BTreeSet::new());
         for it in operations.iter().rev() {
             let began_us = history.events()[it.invoked].time_ns().unwrap_or_default() / 1_000;
+            if (self.probing_us.0..self.probing_us.1).contains(&began_us) {
+                continue;
+            }
             let thread = match it.process {
                 Process::Client(client) if began_us >= self.since_us => {
                     client as usize % self.threads
@@ -147,6 +156,11 @@ pub(crate) fn check_eventually(
     let mut verdict = check_without(name, start, timeout, history, &wait.hidden(history));
     if verdict.answer() == Answer::Valid && !wait.is_answered {
         return unknown("cannot decide, because a final operation failed for all clients");
+    }
+    if verdict.answer() == Answer::Valid && wait.lacks_reads {
+        return unknown(
+            "must hold eventually, but nothing is read after the faults; mark a read of the workload as `final`",
+        );
     }
     if verdict.answer() == Answer::Invalid {
         if !wait.is_overdue {
@@ -393,6 +407,8 @@ mod tests {
             threads: 2,
             is_overdue: true,
             is_answered: true,
+            lacks_reads: false,
+            probing_us: (0, 0),
         };
         let hidden = wait.hidden(&history);
         assert_eq!(hidden, [2, 3, 4, 5, 10, 11].into());

@@ -15,8 +15,9 @@
 //! ```
 //!
 //! Each client carries out the `final` operations after all faults have ended. It repeats a read that fails.
+//! Some other operations are kept for the probes after the faults: what the run has not reached, or else the last few.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -48,30 +49,58 @@ const BATCH: usize = 256;
 /// The most different names that operations can have.
 const NAMES_MAX: usize = 100;
 
-/// How much a program has listed.
-#[derive(Clone, Copy, Debug, Default)]
+/// The most operations that are kept for the probes, beyond those that a run needs before them.
+const SPARE: usize = 1_000;
+
+/// The most operations at the end of a list that are reserved for the probes.
+const RESERVED_MAX: usize = 8;
+
+/// The operations of one of the user's workloads. That of a built-in workload is empty.
+#[derive(Clone, Default)]
 pub(crate) struct Listing {
-    /// The number of operations that are not final.
+    /// The number of operations that are not final, if a program has listed them.
     count: usize,
-    /// The number of those that the run can use.
+    /// The number of those that the run can use before the faults end.
     kept: Option<usize>,
     /// True if the program was stopped before its end.
     is_cut: bool,
+    /// Makes the operations that are not final, without a pace or a limit.
+    pub(crate) operations: Option<Box<dyn Generator>>,
+    /// Their names.
+    pub(crate) functions: BTreeSet<&'static str>,
+    pub(crate) finals: Vec<Call>,
+}
+
+/// Returns how many operations at the end of a list are reserved for the probes: about a quarter of a short one.
+fn reserve_of(length: usize) -> usize {
+    ((length + 1) / 4).min(RESERVED_MAX)
 }
 
 impl Listing {
-    /// Returns the number of operations that are not final, if a program has listed them.
-    pub(crate) fn available(self) -> Option<usize> {
+    /// Returns the number of operations before the faults end, if a program has listed them.
+    pub(crate) fn available(&self) -> Option<usize> {
         self.kept
     }
 
-    /// Returns what a run has left out that began this many operations before the final ones.
-    pub(crate) fn omission(self, begun: usize) -> Option<Omission> {
+    /// Returns the number of reserved operations, if only those are left after this many have begun.
+    pub(crate) fn reserved(&self, begun: usize) -> usize {
+        let left = self.count.saturating_sub(begun);
+        if !self.is_cut && left == reserve_of(self.count) {
+            left
+        } else {
+            0
+        }
+    }
+
+    /// Returns what a run has left out that began this many operations before the faults ended.
+    pub(crate) fn omission(&self, begun: usize) -> Option<Omission> {
         let listed = self.count;
         if self.is_cut {
-            return Some(Omission::OperationsUnread { read: listed });
+            let omission = Omission::OperationsUnread { read: listed };
+            return self.finals.is_empty().then_some(omission);
         }
-        (begun < listed).then_some(Omission::OperationsLeft { begun, listed })
+        (begun + self.reserved(begun) < listed)
+            .then_some(Omission::OperationsLeft { begun, listed })
     }
 }
 
@@ -83,23 +112,40 @@ pub(crate) fn build(
     start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
 ) -> Result<(Workload, Listing), String> {
     let (wanted, options) = (wanted(options), &workload_options(*options));
-    let Some(command) = &table.operations else {
-        let (last, others) = split(&table.mix)?;
-        let workload = Workload::of(mixed(others.into()), finally(last), options);
-        return Ok((workload, Listing::default()));
+    let (lines, mut listing) = match &table.operations {
+        Some(command) => read_operations(&start(command)?, wanted)
+            .map_err(|why| format!("the program of [workload.{name}] {why}"))?,
+        None => (table.mix.clone(), Listing::default()),
     };
+    let (last, others) = split(&lines)?;
+    listing.functions = others.iter().map(|(call, _)| call.function).collect();
+    listing.finals = last.iter().map(|(call, _)| call.clone()).collect();
 
-    let (operations, listing) = read_operations(&start(command)?, wanted)
-        .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
-    let (last, others) = split(&operations)?;
-    let listing = Listing {
-        kept: Some(others.len()),
-        ..listing
+    let operations = if table.operations.is_some() {
+        let kept = wanted.min(others.len() - reserve_of(others.len()));
+        let again = mixed(repeatable(&others));
+        let all = in_order(others);
+        listing.kept = Some(kept);
+        listing.operations = Some(seq([all.clone(), again]));
+        all.limit(kept)
+    } else {
+        listing.operations.insert(mixed(others.into())).clone()
     };
-    Ok((
-        Workload::of(in_order(others), finally(last), options),
-        listing,
-    ))
+    Ok((Workload::of(operations, finally(last), options), listing))
+}
+
+/// Returns the operations of a list that can be made again after its end: reads, and those that it has more than once.
+fn repeatable(operations: &[Weighted]) -> Arc<[Weighted]> {
+    let mut counts = BTreeMap::new();
+    for (call, _) in operations {
+        let entry = counts.entry((call.function, &call.key, &call.value));
+        entry.or_insert((call, 0)).1 += 1;
+    }
+
+    let calls = counts
+        .into_values()
+        .filter(|(call, count)| *count > 1 || is_read(call));
+    calls.map(|(call, _)| (call.clone(), 1)).collect()
 }
 
 /// Returns how many operations are enough for a run whose pace is random.
@@ -109,7 +155,7 @@ fn wanted(options: &Options) -> usize {
     enough.min(options.operations)
 }
 
-/// Returns the first operations of a program, up to `wanted`, and all its final ones.
+/// Returns the first operations of a program, `wanted` and some spare ones, and all its final ones.
 fn read_operations(
     start: &ProgramStart,
     wanted: usize,
@@ -145,8 +191,7 @@ fn read_operations(
                     operations,
                     Listing {
                         count,
-                        is_cut: false,
-                        kept: None,
+                        ..Listing::default()
                     },
                 ));
             }
@@ -158,7 +203,7 @@ fn read_operations(
                 ));
             }
         };
-        if count >= wanted && !line.contains("final") {
+        if count >= wanted + SPARE && !line.contains("final") {
             count += 1;
             continue;
         }
@@ -174,7 +219,7 @@ fn read_operations(
         if count == wanted {
             deadline = Instant::now() + EXTRA_TIME;
         }
-        if operation.is_final || count <= wanted {
+        if operation.is_final || count <= wanted + SPARE {
             operations.push(operation);
         }
     }
@@ -183,7 +228,7 @@ fn read_operations(
         Listing {
             count,
             is_cut: true,
-            kept: None,
+            ..Listing::default()
         },
     ))
 }

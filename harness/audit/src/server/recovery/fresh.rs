@@ -1,0 +1,139 @@
+//! Draws operations that a run has not made yet, so that values stay unique and checkers stay sound.
+//!
+//! For example, a shrunk script has written 2 and 3. A second instance of the workload's generator then offers writes of
+//! 1, 2, 3 and 4, of which 2 and 3 are skipped. It has seen all results of the run, so a `cas` expects the latest value.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tribunal_engine::generator::{Call, Context, Generator, Invocation, Next, Update};
+use tribunal_histories::{Kind, Value};
+
+/// The most unused operations that are drawn to find a suitable one.
+const DRAWS_MAX: usize = 2_000;
+
+#[derive(Clone)]
+pub(super) struct Fresh {
+    operations: Box<dyn Generator>,
+    is_own: bool,
+    /// How often the run has used each value that the generator has not yet come to. A value is skipped only that often,
+    /// because some workloads repeat theirs.
+    used: BTreeMap<Value, usize>,
+}
+
+/// Lists the steps of a transaction that write.
+pub(super) fn written_steps(call: &Call) -> impl Iterator<Item = &Value> {
+    let steps = call.value.as_items().unwrap_or_default().iter();
+    steps.filter(|step| match step.as_items() {
+        Some([function, _, _]) => call.function == "txn" && function.as_name() != Some("r"),
+        _ => false,
+    })
+}
+
+impl Fresh {
+    /// Returns the parts of a call that may have to be unique.
+    fn values(&self, call: &Call) -> Vec<Value> {
+        let last = |value: &Value| value.as_items()?.last().cloned();
+        match call.function {
+            function if self.is_own => {
+                let parts = [function.into(), call.key.clone(), call.value.clone()];
+                vec![Value::list(parts)]
+            }
+            "txn" => written_steps(call).cloned().collect(),
+            "send" => Vec::from_iter(last(&call.value).and_then(|step| last(&step))),
+            "cas" => Vec::from_iter(last(&call.value)),
+            "add" | "append" | "enqueue" | "write" => vec![call.value.clone()],
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the next operation that the run has not made yet.
+    fn next(&mut self, context: &mut Context) -> Option<Invocation> {
+        loop {
+            let Next::Operation(invocation) = self.operations.op(context) else {
+                return None;
+            };
+
+            let mut is_used = false;
+            for value in self.values(&invocation.call) {
+                if let Some(count @ 1..) = self.used.get_mut(&value) {
+                    *count -= 1;
+                    is_used = true;
+                }
+            }
+            if !is_used {
+                return Some(invocation);
+            }
+        }
+    }
+
+    /// Returns the next suitable operation, and drops those before it. If there is none, nothing is dropped.
+    pub(super) fn find(
+        &mut self,
+        context: &mut Context,
+        is_suitable: impl Fn(&Invocation) -> bool,
+    ) -> Option<Invocation> {
+        let mut copy = self.clone();
+        let found = std::iter::from_fn(|| copy.next(context))
+            .take(DRAWS_MAX)
+            .find(is_suitable)?;
+        *self = copy;
+        Some(found)
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct SharedFresh(Arc<Mutex<Fresh>>);
+
+impl SharedFresh {
+    /// `operations` is the workload's generator in its initial state, without a pace or a limit.
+    pub(super) fn new(operations: Box<dyn Generator>, is_own: bool) -> Self {
+        Self(Arc::new(Mutex::new(Fresh {
+            operations,
+            is_own,
+            used: BTreeMap::new(),
+        })))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Fresh> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Follows the operations of a generator. With `uses_values`, they come from the same workload as the fresh ones.
+    pub(super) fn follow(
+        &self,
+        inner: Box<dyn Generator>,
+        uses_values: bool,
+    ) -> Box<dyn Generator> {
+        Box::new(Followed {
+            fresh: self.clone(),
+            inner,
+            uses_values,
+        })
+    }
+}
+
+#[derive(Clone)]
+struct Followed {
+    fresh: SharedFresh,
+    inner: Box<dyn Generator>,
+    uses_values: bool,
+}
+
+impl Generator for Followed {
+    fn op(&mut self, context: &mut Context) -> Next {
+        self.inner.op(context)
+    }
+
+    fn update(&mut self, context: &mut Context, event: &Update<'_>) {
+        self.inner.update(context, event);
+
+        let mut fresh = self.fresh.lock();
+        fresh.operations.update(context, event);
+        if self.uses_values && event.kind == Kind::Invoke {
+            for value in fresh.values(&event.invocation.call) {
+                *fresh.used.entry(value).or_default() += 1;
+            }
+        }
+    }
+}
