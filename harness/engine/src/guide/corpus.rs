@@ -135,6 +135,7 @@ struct Batch {
     warm_up: u64,
     /// The number of the first run after it.
     end: u64,
+    has_begun: bool,
 }
 
 impl Batch {
@@ -240,8 +241,22 @@ impl Brancher {
             plan: self.warm_plans[self.batches % plans],
             warm_up: self.draw.below(WARM_UPS / depths) * depths + depth,
             end: self.chosen + (self.chosen / 2).clamp(BATCH.0, BATCH.1),
+            has_begun: false,
         });
         self.batches += 1;
+    }
+
+    /// Records that a run was chosen. Returns whether it is the first of the current batch.
+    pub(super) fn opens_batch(&mut self, (plan, Recipe(seed)): Choice) -> bool {
+        let batch = self.batch.as_mut().filter(|it| it.has(plan, seed));
+        batch.is_some_and(|it| !std::mem::replace(&mut it.has_begun, true))
+    }
+
+    /// Ends the batch of a run that has ended during its warm-up, as all others of the batch would.
+    pub(super) fn check_warm_up(&mut self, (plan, Recipe(seed)): Choice, feedback: &Feedback) {
+        if feedback.warm_up.is_none() {
+            self.batch.take_if(|batch| batch.has(plan, seed));
+        }
     }
 
     fn new_seed(&mut self) -> Choice {
@@ -305,6 +320,7 @@ impl Brancher {
     /// Learns what a run has reached.
     pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, feedback: Feedback) {
         let lineage = Lineage::of(seed);
+        self.check_warm_up((plan, Recipe(seed)), &feedback);
         self.learn_warm_up(&lineage, &feedback);
 
         let Searched {
@@ -341,12 +357,7 @@ impl Brancher {
     }
 
     fn learn_warm_up(&mut self, lineage: &Lineage, feedback: &Feedback) {
-        let Some(number) = lineage.warm_up() else {
-            return;
-        };
-        let Some((_, profile)) = feedback.warm_up else {
-            // The warm-up has failed, and would do so in every other run of its batch.
-            self.batch.take_if(|batch| batch.warm_up == number);
+        let (Some(number), Some((_, profile))) = (lineage.warm_up(), feedback.warm_up) else {
             return;
         };
 

@@ -2,7 +2,8 @@
 //!
 //! Runs end in any order, but the strategy hears of them in the order in which they began, and always equally late. For
 //! example, run 200 is chosen when it has heard of the runs up to 135 and of no later one, even if run 190 has ended.
-//! If run 135 has not, the thread waits.
+//! If run 135 has not, the thread waits. Threads also wait for the first run after a new warm-up: if that ends during the
+//! warm-up, all others would be copies of it.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -33,6 +34,8 @@ struct State {
     /// How many runs were chosen, and of how many the strategy has heard.
     chosen: u64,
     heard: u64,
+    /// The number of the first run with a new warm-up, until it has ended.
+    trying_warm_up: Option<u64>,
     /// The runs that have ended since, by their numbers: what each has reached, in how many events.
     unheard: BTreeMap<u64, (Choice, Feedback, u64)>,
 }
@@ -52,6 +55,26 @@ impl State {
             Strategy::Branch(_) => 4,
         };
         (self.chosen / share).clamp(LAG.0, LAG.1)
+    }
+
+    /// Returns whether the strategy knows enough to choose the next run.
+    fn catch_up(&mut self) -> bool {
+        if let (Some(number), Strategy::Branch(brancher)) =
+            (self.trying_warm_up, &mut self.strategy)
+        {
+            let Some((choice, feedback, _)) = self.unheard.get(&number) else {
+                return false;
+            };
+            brancher.check_warm_up(*choice, feedback);
+            self.trying_warm_up = None;
+        }
+
+        while self.heard + self.lag() < self.chosen {
+            if !self.hear() {
+                return false;
+            }
+        }
+        true
     }
 
     /// Tells the strategy of the next run. Returns false if that has not ended.
@@ -86,6 +109,7 @@ impl Guide {
             strategy,
             chosen: 0,
             heard: 0,
+            trying_warm_up: None,
             unheard: BTreeMap::new(),
         });
         let ended = Condvar::new();
@@ -95,16 +119,21 @@ impl Guide {
     /// Chooses the next run, if there is one.
     pub(crate) fn begin(&self) -> Option<Turn> {
         let mut state = self.lock();
-        while state.heard + state.lag() < state.chosen {
-            if !state.hear() {
-                let woken = self.ended.wait(state);
-                state = woken.unwrap_or_else(PoisonError::into_inner);
-            }
+        while !state.catch_up() {
+            let woken = self.ended.wait(state);
+            state = woken.unwrap_or_else(PoisonError::into_inner);
         }
 
+        let state = &mut *state;
         let choice = match &mut state.strategy {
             Strategy::Mutate(mutator) => mutator.choose(),
-            Strategy::Branch(brancher) => brancher.choose()?,
+            Strategy::Branch(brancher) => {
+                let choice = brancher.choose()?;
+                if brancher.opens_batch(choice) {
+                    state.trying_warm_up = Some(state.chosen);
+                }
+                choice
+            }
         };
         state.chosen += 1;
         Some(Turn {
