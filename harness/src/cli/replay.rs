@@ -426,6 +426,9 @@ fn compare(trace: &Trace, backend: &ReplayBackend) -> Result<Comparison, Failure
     )))
 }
 
+/// The most changed files that a note names.
+const CHANGES_SHOWN: usize = 5;
+
 /// The name of the reports on audits that were repeated.
 const AUDIT: &str = "replay-audit";
 
@@ -530,10 +533,14 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
     let is_failure = folder.join(REGRESSION_FILE).is_file();
     let has_changed = again.has_changed_files || is_failure && !again.changes.is_empty();
     if again.is_identical == Some(false) && has_changed && !interrupted() {
-        note(&format!(
-            "note: changed since the run: {}",
-            again.changes.join(", ")
-        ));
+        let (shown, more) = again
+            .changes
+            .split_at(again.changes.len().min(CHANGES_SHOWN));
+        let mut list = shown.join(", ");
+        if !more.is_empty() {
+            list += &format!(" and {} more", more.len());
+        }
+        note(&format!("note: changed since the run: {list}"));
         if is_failure {
             return Rerun { args, resolved }.world(&folder);
         }

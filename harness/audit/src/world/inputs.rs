@@ -1,6 +1,10 @@
 //! The files that a run depends on, each with a digest, so that a replay can say which of them have changed.
+//!
+//! A program may also depend on the names in a folder, as Python does on those beside its script. So `/app/server.py`
+//! comes with `/app/*`, whose digest is that of these names.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,11 +16,22 @@ use tribunal_virtual_time::file_digest;
 
 use super::moved::Moved;
 
+/// The last part of the path that stands for the names in a folder.
+pub(super) const LISTING: &str = "*";
+
 /// Files whose digests are known, by path, with their size and time. A hundred runs of a server open the same files.
 static KNOWN: Mutex<BTreeMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(BTreeMap::new());
 
+fn listing_digest(folder: &Path) -> io::Result<Digest> {
+    let names = fs::read_dir(folder)?.map(|entry| Ok(entry?.file_name()));
+    let names = names.collect::<io::Result<BTreeSet<_>>>()?;
+    let add = |digest: Digest, name: OsString| digest.then(&*name.to_string_lossy());
+    Ok(names.into_iter().fold(Digest::default(), add))
+}
+
 fn digest(path: &Path) -> io::Result<Digest> {
-    let metadata = fs::metadata(path)?;
+    let folder = path.parent().filter(|_| path.ends_with(LISTING));
+    let metadata = fs::metadata(folder.unwrap_or(path))?;
     let (size, changed) = (metadata.len(), metadata.modified()?);
     let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((known_size, known_changed, digest)) = known().get(path)
@@ -24,17 +39,27 @@ fn digest(path: &Path) -> io::Result<Digest> {
     {
         return Ok(*digest);
     }
-    let digest = Digest(file_digest(path)?);
+    let digest = match folder {
+        Some(folder) => listing_digest(folder)?,
+        None => Digest(file_digest(path)?),
+    };
     known().insert(path.to_owned(), (size, changed, digest));
     Ok(digest)
 }
 
-/// Returns the digests of these files. Leaves out files that cannot be read.
+/// Returns the digests of these files, and of the names in their folders. Leaves out what cannot be read.
 pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
-    let digests = files
-        .iter()
-        .filter_map(|path| Some((path.clone(), digest(path).ok()?)));
+    let listings: BTreeSet<_> = files.iter().map(|it| it.with_file_name(LISTING)).collect();
+    let paths = files.iter().chain(&listings);
+    let digests = paths.filter_map(|path| Some((path.clone(), digest(path).ok()?)));
     digests.collect()
+}
+
+/// Leaves out the names in folders.
+pub(super) fn only_files(all: &BTreeMap<PathBuf, Digest>) -> BTreeMap<PathBuf, Digest> {
+    let mut files = all.clone();
+    files.retain(|path, _| !path.ends_with(LISTING));
+    files
 }
 
 /// Returns the recorded paths of the files that have changed.
@@ -57,6 +82,7 @@ mod tests {
         assert!(changed(&then, &Moved::default()).is_empty());
         fs::write(&files[1], "12").unwrap();
         fs::remove_file(&files[2]).unwrap();
+        let then = only_files(&then);
         assert_eq!(changed(&then, &Moved::default()), [&files[2], &files[1]]);
     }
 }

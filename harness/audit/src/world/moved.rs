@@ -27,6 +27,7 @@ impl Moved {
         files: &BTreeMap<PathBuf, Digest>,
         candidates: &[PathBuf],
     ) -> Self {
+        let files = &inputs::only_files(files);
         let score = |moved: &Self| {
             let is_there = fs::read_dir(moved.now(directory)).is_ok();
             is_there.then(|| files.len() - inputs::changed(files, moved).len())
@@ -69,6 +70,7 @@ impl Moved {
         files: &BTreeMap<PathBuf, Digest>,
         candidates: &[PathBuf],
     ) {
+        let files = &inputs::only_files(files);
         for folder in std::env::split_paths(path).filter(|it| it.is_absolute()) {
             let then = installation(&folder);
             if self.now(&folder).exists() || !files.keys().any(|it| it.starts_with(then)) {

@@ -11,6 +11,7 @@ use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
 
+use super::inputs::LISTING;
 use super::outcomes::{self, JudgedRun};
 use super::processes::{LOG, live};
 use super::recipe::Recipe;
@@ -53,6 +54,11 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
     };
     let then = recipe.outcome.as_ref();
     let is_identical = then.map(|then| then.digest == outcome.digest);
+    let mut changes = recipe.changed(is_identical == Some(true));
+    if is_identical != Some(false) {
+        // Most programs never list their folders.
+        changes.retain(|it| !Path::new(it).ends_with(LISTING));
+    }
     Ok(Replay {
         judged,
         calls: outcome.calls,
@@ -62,7 +68,7 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
             (difference, node)
         }),
         has_changed_files: recipe.has_changed_files(),
-        changes: recipe.changed(is_identical == Some(true)),
+        changes,
     })
 }
 
