@@ -10,6 +10,7 @@
 //! ```
 
 mod cuts;
+mod layout;
 mod nearby;
 mod odds;
 mod parts;
@@ -22,12 +23,16 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, Value};
 
 pub use crate::events::Odds;
+pub use layout::Layout;
 pub use nearby::{Nearby, search_near};
 pub use shrink::{ShrinkProgress, Shrunk, shrink};
 
 use crate::judge::Outcomes;
 use crate::nemesis::Fault;
 use crate::subject::{Affinity, Observed};
+
+/// The time between the end of all faults and an added final operation.
+const SETTLE_US: u64 = 3_000_000;
 
 /// A subject that can repeat a run from a script.
 pub trait Scripted: Sync {
@@ -73,6 +78,11 @@ pub trait Scripted: Sync {
         false
     }
 
+    /// Returns the groups of the nodes, if they are known.
+    fn layout(&self) -> Layout {
+        Layout::default()
+    }
+
     /// Returns the clients and nodes, if the nodes can swap roles. Such a subject applies a variation only from
     /// [`Attempt::shared_us`] on.
     fn cluster(&self) -> Option<Affinity> {
@@ -110,6 +120,9 @@ pub struct Script {
     /// If clients run their usual workload instead of the operations: until when.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload_until_us: Option<u64>,
+    /// The number of clients, if it is not that of the subject.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<usize>,
     /// If this is only the first part of a script: when the second begins, and the index of the branch that has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continues: Option<(u64, usize)>,
@@ -181,6 +194,26 @@ impl Script {
         nodes.max().map_or(0, |it| it.index() + 1)
     }
 
+    /// Repeats an operation at the very end, when the system has had time to recover.
+    fn add_final(&mut self, operation: Option<&ScriptedOperation>) {
+        let finals = self.operations.iter().filter(|it| it.is_last);
+        let at_us = finals.map(|it| it.at_us).fold(self.healed_us, u64::max) + SETTLE_US;
+        self.operations
+            .extend(operation.map(|it| ScriptedOperation {
+                at_us,
+                is_last: true,
+                ..it.clone()
+            }));
+    }
+
+    /// Returns the clients and nodes of its runs on a subject that has these.
+    fn affinity(&self, of_subject: Affinity) -> Affinity {
+        Affinity {
+            clients: self.clients.unwrap_or(of_subject.clients),
+            ..of_subject
+        }
+    }
+
     /// Splits each crash or pause of several nodes into one for each node, so that they can be removed separately.
     #[must_use]
     pub fn split_by_node(mut self) -> Self {
@@ -203,6 +236,22 @@ impl Script {
 
         self.faults = self.faults.into_iter().flat_map(split).collect();
         self
+    }
+}
+
+/// Returns the nodes of any fault that has some, or of its end.
+pub(crate) fn targets_mut(fault: &mut Fault) -> Option<&mut BTreeSet<NodeId>> {
+    match fault {
+        Fault::Kill { nodes, .. }
+        | Fault::Restart { nodes }
+        | Fault::Pause { nodes }
+        | Fault::Resume { nodes }
+        | Fault::ClockRate { nodes, .. }
+        | Fault::ClockBump { nodes, .. }
+        | Fault::DiskSlow { nodes, .. }
+        | Fault::DiskFull { nodes }
+        | Fault::Own { nodes, .. } => Some(nodes),
+        _ => None,
     }
 }
 

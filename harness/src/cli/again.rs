@@ -3,8 +3,13 @@
 //! `simulate --bugs RD1 --seeds 0..9 -v` with `--seed 4` becomes `tribunal simulate --bugs RD1 --seed 4`. It contains
 //! only what the user typed, so it stays short.
 
+use std::path::{Path, PathBuf, absolute};
+use std::process;
+
 use clap::{Arg, Command};
 use tribunal_engine::command::{program, quoted};
+use tribunal_engine::regression::Regression;
+use tribunal_report::exit::Failure;
 
 use super::aliases::names;
 
@@ -67,6 +72,32 @@ pub(super) fn with_flags(
         .collect();
     words.splice(place..=place, new);
     words
+}
+
+/// Returns the folder from which the command of an entry finds its subject file: this one, or one above its `file`.
+pub(super) fn folder_of(entry: &Regression, file: &Path) -> Option<PathBuf> {
+    let (words, file) = (
+        shell_words::split(&entry.command).ok()?,
+        absolute(file).ok()?,
+    );
+    let subject = words.iter().find(|word| word.ends_with(&entry.test))?;
+    let mut folders = [Path::new(".")].into_iter().chain(file.ancestors());
+    folders
+        .find(|it| it.join(subject).is_file())
+        .map(Path::to_owned)
+}
+
+/// Returns the command that found an entry of a regression `file`, with these flags.
+pub(super) fn of_entry(
+    entry: &Regression,
+    file: &Path,
+    flags: &[String],
+) -> anyhow::Result<process::Command> {
+    let words = shell_words::split(&entry.command).map_err(Failure::usage)?;
+    let mut command = process::Command::new(std::env::current_exe()?);
+    command.args(with_flags(words, flags));
+    command.current_dir(folder_of(entry, file).unwrap_or(".".into()));
+    Ok(command)
 }
 
 /// Returns whether an environment variable selects the runs or says how they are reported.

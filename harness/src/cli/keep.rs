@@ -1,10 +1,12 @@
 //! `tribunal keep`: adds a failure to a regression file.
 
+mod trial;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::regression::file;
+use tribunal_engine::regression::{Regression, State, file};
 use tribunal_report::directory::write_text;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
@@ -26,7 +28,7 @@ const HELP: Help = Help {
         ),
     ],
     common: &["accept", "regressions"],
-    notes: "Commit the file. Audits run its failures first, and search near them if the program has changed. To remove a \
+    notes: "Each failure is run once, to check that its entry fails. Commit the file. Audits run its failures first, and search near them if the program has changed. To remove a \
             failure or its `accepted` line, edit the file. See docs/guides/regressions.md.",
 };
 
@@ -122,15 +124,30 @@ impl Args {
             .as_deref()
             .filter(|it| *it != Path::new("off"))
             .unwrap_or(Path::new(&failure.destination));
-        let has_changed =
-            file::add(path, &failure.entry, self.accept.as_deref()).map_err(|error| {
-                Failure::io(format!(
-                    "cannot add the failure to {}: {error:#}",
-                    path.display()
-                ))
-            })?;
+        let [entry] = &entries[..] else {
+            let why = format!(
+                "{} must have one entry",
+                folder.join(REGRESSION_FILE).display()
+            );
+            return Err(Failure::usage(why));
+        };
 
-        let (entry, already) = (&entries[0], if has_changed { "" } else { "already " });
+        let finds_needs = self.accept.is_some() && entry.needs.is_none();
+        let trial = trial::run(entry, &failure.entry, path, finds_needs);
+        let refined = trial.as_ref().ok().and_then(|it| it.refined.as_ref());
+        let has_changed = file::add(
+            path,
+            refined.unwrap_or(&failure.entry),
+            self.accept.as_deref(),
+        )
+        .map_err(|error| {
+            Failure::io(format!(
+                "cannot add the failure to {}: {error:#}",
+                path.display()
+            ))
+        })?;
+
+        let already = if has_changed { "" } else { "already " };
         let verb = if self.accept.is_some() {
             "accepted"
         } else {
@@ -142,16 +159,33 @@ impl Args {
             path.display(),
             entry.symptom
         ));
-        if self.accept.is_some() && entry.needs.is_none() {
-            note(
-                "note: the faults that it needs are unknown, so this accepts the symptom under any faults",
-            );
-        } else if entry.needs.is_none() && entry.script.is_some() {
-            note(&format!(
-                "note: it was not shrunk, and may depend on timing; before you fix it, check that `tribunal replay {}` fails",
+        if finds_needs && refined.is_none() {
+            note(breadth(entry));
+        }
+
+        let state = trial.map(|it| it.standing.state);
+        match state {
+            Ok(State::Fails) => {}
+            Ok(State::FailsDifferently) => note("warning: the entry now fails in another way"),
+            Ok(State::Passes { .. } | State::SeedPasses) => note(
+                "warning: the entry does not fail; unless you have fixed the bug, it will not catch it. Find the failure \
+                 again, in virtual time and with shrinking",
+            ),
+            Ok(_) => note(&format!(
+                "warning: the entry does not fail, and has no verdict; `tribunal replay {}` says why",
                 path.display()
-            ));
+            )),
+            Err(error) => note(&format!("note: the entry was not tried: {error:#}")),
         }
         Ok(())
+    }
+}
+
+/// Says what is accepted with an entry whose needed faults are unknown.
+fn breadth(entry: &Regression) -> &'static str {
+    if entry.script.is_some() || entry.faults.is_some() {
+        "note: the faults that it needs are unknown, so this accepts the symptom under each fault of its run"
+    } else {
+        "note: the faults that it needs are unknown, so this accepts the symptom under any faults"
     }
 }

@@ -1,5 +1,6 @@
 //! A sweep from the command line: runs the seeds, investigates the failures, and prints and stores the report.
 
+mod fit;
 mod groups;
 mod investigation;
 mod observer;
@@ -36,6 +37,7 @@ use super::{
     AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, again, corpus, interrupt,
     interrupted,
 };
+pub(crate) use fit::Audited;
 use observer::Observer;
 use regressions::Found;
 pub(crate) use regressions::Regressions;
@@ -233,11 +235,12 @@ impl<'a> SweepCommand<'a> {
         options: &Options,
     ) -> anyhow::Result<Exit> {
         let (flags, accepted) = (&self.answer.report, &self.regressions.accepted());
-        let excusing = Vec::from_iter(
-            subjects
-                .iter()
-                .map(|&subject| Excusing { subject, accepted }),
-        );
+        let layout = &self.regressions.layout();
+        let excusing = Vec::from_iter(subjects.iter().map(|&subject| Excusing {
+            subject,
+            accepted,
+            layout,
+        }));
         let subjects = &erased(&excusing)[..];
         let mut observer = Observer::new(subjects, self.folder.path(), flags.verbose);
         let results = self.sweep(subjects, what, (seeds, options), &mut observer)?;

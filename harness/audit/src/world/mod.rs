@@ -179,6 +179,16 @@ fn of_attempt(script: &Script, attempt: Attempt, branches: &mut Vec<Branch>) -> 
     script
 }
 
+/// Adds a flag after all others of this program's command line.
+fn add_flag(arguments: &mut Vec<String>, flag: String) {
+    // Two dashes begin the command of a Maelstrom program. In a test binary, they end the arguments for libtest.
+    let end = match crate::embedded::host() {
+        Some(_) => None,
+        None => arguments.iter().position(|it| it == "--"),
+    };
+    arguments.insert(end.unwrap_or(arguments.len()), flag);
+}
+
 impl<E: Subject> InVirtualTime<E> {
     /// Returns the folder of the run that a report shows.
     fn shown_folder(&self, seed: u64) -> PathBuf {
@@ -255,6 +265,9 @@ impl<E: Subject> InVirtualTime<E> {
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
+        if let Some(clients) = extras.script.and_then(|it| it.0.clients) {
+            add_flag(&mut recipe.arguments, format!("--clients={clients}"));
+        }
         recipe.patience = extras.patience.or(Some(trial::PATIENCE));
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the

@@ -331,6 +331,7 @@ pub(crate) fn keep_script(
     if time == Time::Virtual {
         let mut script = Script {
             warm_up,
+            clients: given_script(time).and_then(|it| it.clients),
             ..script_of(log, driven, concurrency)
         };
         for hold in &mut script.holds {

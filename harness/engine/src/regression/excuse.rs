@@ -1,37 +1,35 @@
 //! Removes accepted failures from the verdicts of a subject, so that sweeps and shrinking see only new ones.
 //!
-//! For example, stale reads are accepted, and a checker reports one. Checkers stop at their first counterexample, so the
-//! result of that read is made indeterminate, and the history is checked again. That finds a duplicate, which becomes
-//! the verdict of the run.
+//! For example, stale reads are accepted, and a checker reports one. The history is checked again
+//! [without it](super::anomalies). That finds a duplicate, which becomes the verdict of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_checkers::properties::property;
+use tribunal_checkers::verdict::Counterexample;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
-use tribunal_histories::{EventRecord, History, Kind, NodeId, Process};
+use tribunal_histories::{History, NodeId};
 
 use super::Regression;
+use super::acceptance::Acceptance;
+use super::anomalies::{Anomalies, counterexample, damaged};
+use super::rerun::Rerun;
 use super::symptom::{Symptom, parts};
-use crate::anomaly::decisive;
 use crate::coverage::Coverage;
-use crate::culprits::wrong_answer;
 use crate::events::Timeline;
 use crate::evidence::{Evidence, Omission};
 use crate::guide::Corpus;
-use crate::judge::{Outcomes, history_of, holds};
+use crate::judge::{Outcomes, holds};
 use crate::nemesis::Fault;
-use crate::script::{Attempt, Script, Scripted};
+use crate::script::{Attempt, Layout, Script, Scripted};
 use crate::subject::{Affinity, Artifacts, Description, Observed, Repeat, Subject};
 
 /// The name of the parts of a verdict that each stand for an accepted failure.
 const KNOWN: &str = "known failure";
 
-/// The most times that one checker judges one run.
-const CHECKS_MAX: usize = 1_000;
-
-/// Clients from this number on make only one operation, which was made indeterminate.
-const SPARE_CLIENTS: u32 = 1 << 20;
+/// The name of a merged verdict, and of its part that holds if the run has reached its planned end.
+const RUN: &str = "run";
 
 /// Returns the fingerprints of the accepted failures that a run has shown.
 pub fn known_in(run: &Outcomes) -> impl Iterator<Item = &String> {
@@ -43,65 +41,138 @@ pub fn known_in(run: &Outcomes) -> impl Iterator<Item = &String> {
     known.filter_map(|part| part.sentences.get(1))
 }
 
-fn counterexample(verdict: &Verdict) -> Option<&Counterexample> {
-    match &decisive(verdict).judgement {
-        Judgement::Invalid { counterexample } => Some(counterexample),
-        _ => None,
-    }
-}
-
-/// Returns the verdict of a checker, and then its verdicts as one wrong result after another is made indeterminate.
-pub(super) fn anomalies<'a>(
-    subject: &'a dyn Subject,
-    run: &'a Outcomes,
-    part: &'a Verdict,
-    stop: &'a dyn Fn() -> bool,
-) -> impl Iterator<Item = Verdict> + 'a {
-    let (mut events, mut last) = (None::<Vec<EventRecord>>, part.clone());
-    let later = std::iter::from_fn(move || {
-        let invoked = wrong_answer(&run.history, counterexample(&last)?).filter(|_| !stop())?;
-        let events = events.get_or_insert_with(|| run.history.records().collect());
-        let ended = run
-            .history
-            .pair(invoked)
-            .filter(|it| events[*it].kind != Kind::Info)?;
-
-        events[invoked].process = Process::Client(SPARE_CLIENTS + invoked as u32);
-        events[ended] = EventRecord {
-            kind: Kind::Info,
-            time_ns: events[ended].time_ns,
-            ..events[invoked].clone()
-        };
-        last = subject.check_again(run, &part.checker, &history_of(events.clone()), stop)?;
-        Some(last.clone())
-    });
-    [part.clone()].into_iter().chain(later).take(CHECKS_MAX)
-}
-
 /// A subject whose accepted failures do not count.
 pub struct Excusing<'a, S> {
     pub subject: S,
     pub accepted: &'a [Regression],
+    pub layout: &'a Layout,
 }
 
 /// What a run has lost to its accepted failures.
 #[derive(Default)]
 struct Losses {
-    /// A node has failed, which ends a run.
+    /// An accepted failure has ended the run early.
     is_cut_short: bool,
-    /// A checker that could not judge the rest of the history.
+    /// A checker that has examined all final reads, and has none left without the wrong ones.
     unfinished: Option<String>,
 }
 
 impl Losses {
     fn record(self, evidence: &mut Evidence) {
         if self.is_cut_short {
-            evidence.omissions = [Omission::KnownFailureEndedRun].into_iter().collect();
+            // The early end explains these two.
+            evidence.omissions.retain(|it| {
+                !matches!(
+                    it,
+                    Omission::ScheduleIncomplete { .. } | Omission::FinalOperationFailed { .. }
+                )
+            });
+            evidence.omit(Omission::KnownFailureEndedRun);
         }
         if let Some(checker) = self.unfinished {
             evidence.omit(Omission::KnownFailureMayHide { checker });
         }
     }
+}
+
+/// Compares the violations of one run with the accepted failures.
+struct Review<'a> {
+    subject: &'a dyn Subject,
+    accepted: &'a [Regression],
+    layout: &'a Layout,
+    run: &'a Outcomes,
+    script: Option<&'a Script>,
+    stop: &'a dyn Fn() -> bool,
+    acceptances: BTreeMap<Symptom, Option<Acceptance<'a>>>,
+    /// True if a symptom is accepted, but the run has more of it.
+    has_excess: bool,
+    losses: Losses,
+}
+
+impl Review<'_> {
+    /// Returns what is left of one checker's verdict without the accepted failures.
+    fn remainder(&mut self, part: &Verdict) -> Option<Verdict> {
+        let history = &self.run.history;
+        let mut anomalies = Anomalies::new(self.subject, self.run, part, self.stop);
+        let mut damages = BTreeMap::new();
+        while let Some(verdict) = anomalies.next() {
+            let Some(symptom) = Symptom::of(history, &verdict) else {
+                return self.after_the_last(part, verdict, anomalies.is_blind);
+            };
+            let Some(damage_max) = self.damage_max(&symptom) else {
+                return Some(verdict);
+            };
+
+            let items = damaged(history, &verdict);
+            let (first, all) = damages
+                .entry(symptom.clone())
+                .or_insert((verdict, BTreeSet::new()));
+            all.extend(items);
+            if all.len() > damage_max {
+                self.acceptances.insert(symptom, None);
+                self.has_excess = true;
+                first.sentences.push(format!(
+                    "This kind of failure is accepted, but its damage in this run exceeds the accepted {damage_max}."
+                ));
+                return Some(first.clone());
+            }
+        }
+
+        if !matches!(counterexample(part), Some(Counterexample::Cluster { .. })) {
+            return Some(cannot_look_past(part));
+        }
+        let is_complete = |it: &Verdict| it.checker == RUN && it.answer() == Answer::Valid;
+        if !self.run.verdict.parts.iter().any(is_complete) {
+            self.losses.is_cut_short = true;
+            return None;
+        }
+        // The monitor of cluster properties stops at its first violation.
+        property(&part.checker).map(|_| cannot_look_past(part))
+    }
+
+    /// Returns what counts of the `last` verdict of a checker, which has no further anomaly.
+    fn after_the_last(&mut self, part: &Verdict, last: Verdict, is_blind: bool) -> Option<Verdict> {
+        let is_about_final_reads = matches!(
+            counterexample(part),
+            Some(Counterexample::Elements { .. } | Counterexample::OutOfBounds { .. })
+        );
+        if is_about_final_reads && last.answer() == Answer::Unknown {
+            self.losses.unfinished = Some(part.checker.clone());
+            return None;
+        }
+        Some(if is_blind {
+            cannot_look_past(part)
+        } else {
+            last
+        })
+    }
+
+    /// Returns how much of a symptom is accepted in this run, if any is.
+    fn damage_max(&mut self, symptom: &Symptom) -> Option<usize> {
+        let rerun = Rerun {
+            subject: self.subject,
+            run: self.run,
+            symptom,
+            stop: self.stop,
+        };
+        let find = || Acceptance::find(self.accepted, self.layout, &rerun, self.script);
+        let acceptance = self.acceptances.entry(symptom.clone()).or_insert_with(find);
+        acceptance.as_ref().map(|it| it.damage_max)
+    }
+}
+
+fn cannot_look_past(part: &Verdict) -> Verdict {
+    let checker = &part.checker;
+    let remedy = match counterexample(part) {
+        Some(Counterexample::Contradiction { .. }) if CheckerEntry::named(checker).is_none() => {
+            "let its `lines` name the update and the read that contradict each other"
+        }
+        _ => "fix that failure, or leave out the faults that cause it",
+    };
+    let why = format!(
+        "`{checker}` cannot look past an accepted failure, which may hide others; {remedy}"
+    );
+    Verdict::unknown(checker, why, vec!["the rest of the history".to_owned()])
 }
 
 impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
@@ -112,40 +183,30 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
         script: Option<&Script>,
         stop: &dyn Fn() -> bool,
     ) -> Losses {
-        let mut losses = Losses::default();
         if self.accepted.is_empty() || run.verdict.answer() != Answer::Invalid {
-            return losses;
+            return Losses::default();
         }
 
-        let (subject, mut explained, mut rest) = (&*self.subject, BTreeMap::new(), Vec::new());
-        let mut is_accepted = |symptom: Symptom| {
-            let find = |symptom: &Symptom| {
-                let mut similar = self.accepted.iter().filter(|it| it.symptom.covers(symptom));
-                let found = similar.find(|it| {
-                    it.needs
-                        .iter()
-                        .all(|needs| needs.explain(symptom, subject, (run, script), stop))
-                });
-                found.map(|it| &it.id)
-            };
-            explained.entry(symptom).or_insert_with_key(find).is_some()
+        let mut review = Review {
+            subject: &*self.subject,
+            accepted: self.accepted,
+            layout: self.layout,
+            run,
+            script,
+            stop,
+            acceptances: BTreeMap::new(),
+            has_excess: false,
+            losses: Losses::default(),
         };
-        for part in parts(&run.verdict) {
-            let mut all = anomalies(subject, run, part, stop);
-            let other = all.find(|it| !Symptom::of(&run.history, it).is_some_and(&mut is_accepted));
-            match (other, counterexample(part)) {
-                (Some(other), first) if first.is_none() || other.answer() != Answer::Unknown => {
-                    rest.push(other)
-                }
-                (_, Some(Counterexample::Cluster { .. })) => losses.is_cut_short = true,
-                _ => losses.unfinished = Some(part.checker.clone()),
-            }
-        }
-
-        let known: BTreeSet<_> = explained.into_values().flatten().collect();
-        if known.is_empty() {
+        let parts = parts(&run.verdict).iter();
+        let mut rest: Vec<_> = parts.filter_map(|it| review.remainder(it)).collect();
+        let known = review.acceptances.into_values().flatten();
+        let known: BTreeSet<_> = known.flat_map(|it| it.ids).cloned().collect();
+        let losses = review.losses;
+        if known.is_empty() && !review.has_excess {
             return losses;
         }
+
         if losses.is_cut_short {
             // Only complete runs count towards the coverage that a pass needs.
             run.faults = Coverage::default();
@@ -158,9 +219,9 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
         }
         for id in known {
             rest.insert(0, holds(KNOWN, "the run shows only accepted failures", 1));
-            rest[0].sentences.push(id.clone());
+            rest[0].sentences.push(id);
         }
-        run.verdict = Verdict::merge("run", rest);
+        run.verdict = Verdict::merge(RUN, rest);
         run.violated = Symptom::of_run(run).unwrap_or_default().property;
         losses
     }
@@ -200,6 +261,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         Some(Box::new(Excusing {
             subject,
             accepted: self.accepted,
+            layout: self.layout,
         }))
     }
 
@@ -292,6 +354,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
 
     fn cluster(&self) -> Option<Affinity> {
         self.scripted().cluster()
+    }
+
+    fn layout(&self) -> Layout {
+        self.layout.clone()
     }
 
     fn has_real_programs(&self) -> bool {

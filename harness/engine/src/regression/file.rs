@@ -17,6 +17,8 @@
 //!   at 0.500000 heal
 //!   at 1.500000 final [0,"read","x",null]
 //! ```
+//!
+//! Version 3 adds `faults`, `damage` and `groups`. A file has the lowest version that its entries need.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
@@ -28,8 +30,8 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tribunal_histories::History;
 
-use super::{Needs, Regression};
-use crate::script::{Script, ScriptedOperation, WarmUpEnd};
+use super::{Injected, Needs, Regression};
+use crate::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
 
 pub const NAME: &str = "tribunal-regressions.txt";
@@ -38,7 +40,7 @@ const HEADER: &str = "# Failures that tests have found. They run first. Commit t
 
 /// The start of the line with the format version. It is a comment, so that the first release can read version 1.
 const VERSION_PREFIX: &str = "# format version ";
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 
 /// The latest time in a script, in seconds.
 const SECONDS_MAX: f64 = 1e6;
@@ -123,13 +125,16 @@ fn parse_line(
         "violates" => entry.symptom.property = text,
         "symptom" => entry.symptom.detail = text,
         "needs" => entry.needs = Some(Needs::parse(rest)),
+        "faults" => entry.faults = Some(Needs::parse(rest)),
+        "damage" => entry.damage = Some(rest.parse().context("expected a number")?),
+        "groups" => entry.groups = rest.split_whitespace().map(str::to_owned).collect(),
         "accepted" if rest.is_empty() => bail!("`accepted` needs a reason"),
         "accepted" => entry.accepted = Some(text),
         "command" => entry.command = text,
         "setup" => entry.setup = text,
         "at" => parse_event(rest, entry.script.get_or_insert_default())?,
         _ => bail!(
-            "expected a seed, or one of: failure ID, violates, symptom, needs, accepted, command, setup, at"
+            "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, at"
         ),
     }
     Ok(())
@@ -182,16 +187,37 @@ fn parse_event(text: &str, script: &mut Script) -> Result<()> {
     Ok(())
 }
 
+/// Returns the lowest format version that can hold an entry.
+fn version_of(entry: &Regression) -> u32 {
+    if entry.faults.is_some() || entry.damage.is_some() || !entry.groups.is_empty() {
+        3
+    } else if entry.id.is_empty() {
+        1
+    } else {
+        2
+    }
+}
+
 /// Returns a file with one entry. The history of its run has the names of the calls that trigger its faults.
 pub fn render(entry: &Regression, history: &History) -> String {
-    let mut text = format!("{VERSION_PREFIX}{VERSION}\n{} {}\n", entry.seed, entry.test);
+    let version = version_of(entry);
+    let mut text = format!("{VERSION_PREFIX}{version}\n{} {}\n", entry.seed, entry.test);
     let fields = [
         ("failure", &entry.id),
         ("violates", &entry.symptom.property),
         ("symptom", &entry.symptom.detail),
         ("needs", &entry.needs.iter().map(Needs::to_string).collect()),
+        (
+            "faults",
+            &entry.faults.iter().map(Needs::to_string).collect(),
+        ),
+        (
+            "damage",
+            &entry.damage.iter().map(usize::to_string).collect(),
+        ),
         ("command", &entry.command),
         ("setup", &entry.setup),
+        ("groups", &entry.groups.join(" ")),
     ];
     for (key, value) in fields.iter().filter(|it| !it.1.is_empty()) {
         text += &format!("  {key} {}\n", one_line(value));
@@ -250,7 +276,8 @@ fn events(script: &Script, history: &History) -> Vec<(u64, String)> {
     events
 }
 
-/// Adds the first entry of a text to a file, unless that has the same failure. With a `reason`, the entry is accepted.
+/// Adds the first entry of a text to a file, unless that has the same failure with at least as much damage.
+/// With a `reason`, the entry is accepted.
 /// Returns whether the file has changed. Its other lines stay as they are.
 pub fn add(path: &Path, text: &str, reason: Option<&str>) -> Result<bool> {
     // Other tests may add their failures at the same time.
@@ -276,31 +303,61 @@ pub(super) fn with_entry(before: &str, text: &str, reason: Option<&str>) -> Resu
         .into_iter()
         .next()
         .context("there is no entry")?;
+    // The ID of a failure that was not shrunk does not depend on its faults.
+    let kinds = |entry: &Regression| {
+        let layout = Layout {
+            groups: entry.groups.clone(),
+            ..Layout::default()
+        };
+        let script = entry.script.as_ref();
+        let of_script = script.map(|it| Injected::of_script(it, &layout).kinds());
+        of_script.or(entry.faults.clone())
+    };
     let is_same = |(old, _): &(Regression, _)| {
         (old.seed, &old.test, &old.id, &old.symptom, &old.setup)
             == (new.seed, &new.test, &new.id, &new.symptom, &new.setup)
+            && old
+                .damage
+                .is_none_or(|most| new.damage.is_some_and(|it| it <= most))
+            && kinds(old) == kinds(&new)
     };
     let has_details = source.len() > 1;
-    let version = format!("{VERSION_PREFIX}{}", if has_details { VERSION } else { 1 });
+    let old = parse(before)?;
+    let version = old
+        .iter()
+        .map(|it| version_of(&it.0))
+        .fold(version_of(&new), u32::max);
+    let version = format!("{VERSION_PREFIX}{version}");
 
     let mut all = if before.is_empty() {
         vec![HEADER, &version]
     } else {
         lines(before)
     };
-    let place = parse(before)?.into_iter().find(is_same).map(|it| it.1);
-    let place = place.unwrap_or_else(|| {
+    let place = old.into_iter().find(is_same).map(|it| it.1);
+    let mut place = place.unwrap_or_else(|| {
         all.extend(has_details.then_some(""));
         all.extend(&lines(text)[source.clone()]);
         all.len() - source.len()..all.len()
     });
 
+    // Accepting an entry that was kept without shrinking has found out which faults it needs.
+    let has_key = |line: &str, key| first_word(line.trim()).0 == key;
+    let new_lines = lines(text);
+    if !all[place.clone()].iter().any(|it| has_key(it, "needs")) && new.needs.is_some() {
+        let is_about_faults = |line: &&str| has_key(line, "needs") || has_key(line, "damage");
+        let mut entry = all[place.clone()].to_vec();
+        entry.retain(|it| !is_about_faults(it));
+        let added = new_lines[source].iter().copied().filter(is_about_faults);
+        entry.splice(1..1, added);
+        let end = place.start + entry.len();
+        all.splice(place.clone(), entry);
+        place.end = end;
+    }
+
     let accepted = reason.map(|reason| format!("  accepted {}", one_line(reason)));
     if let Some(accepted) = &accepted {
-        match place
-            .clone()
-            .find(|it| first_word(all[*it].trim()).0 == "accepted")
-        {
+        match place.clone().find(|it| has_key(all[*it], "accepted")) {
             Some(index) => all[index] = accepted,
             None => all.insert(place.start + 1, accepted),
         }

@@ -12,12 +12,13 @@ use crate::evidence::Evidence;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "state", rename_all = "kebab-case")]
 pub enum State {
-    /// The user has asked for one other seed.
+    /// The command has selected one other seed, or another workload, cluster size, fault or kind of time.
     Skipped,
+    /// The subject or the machine lacks something that it needs.
     NotRun {
         lacks: String,
     },
-    /// Hardly any run has a verdict, the first of them for this reason.
+    /// Its exact run has no verdict, or hardly any run near it has one.
     Undecided {
         why: String,
     },
@@ -46,6 +47,9 @@ pub struct Standing {
     pub accepted: Option<String>,
     #[serde(flatten)]
     pub state: State,
+    /// What the command would have to select, if it was skipped for lack of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requires: Option<String>,
     /// The number of other runs that have shown it, if it is accepted.
     pub seen: u64,
     pub logs: Option<PathBuf>,
@@ -61,6 +65,7 @@ impl Standing {
             symptom: entry.symptom.to_string(),
             accepted: entry.accepted.clone(),
             state: State::Skipped,
+            requires: None,
             seen: 0,
             logs: None,
             evidence: Evidence::default(),

@@ -42,6 +42,15 @@ pub(super) fn parts(verdict: &Verdict) -> &[Verdict] {
     }
 }
 
+/// Returns the property that a checker's verdict is about.
+pub(super) fn property_of(part: &Verdict) -> String {
+    let property = match CheckerEntry::named(&part.checker) {
+        Some(_) => violated_by(&part.checker),
+        None => &part.checker,
+    };
+    Vec::from_iter(property.split_whitespace()).join(" ")
+}
+
 impl Symptom {
     /// Returns the symptom that the report on a run would show, if the run fails.
     pub fn of_run(run: &Outcomes) -> Option<Self> {
@@ -84,12 +93,8 @@ impl Symptom {
             }
             _ => Some(of_result(history, &Anomaly::of(history, verdict)?).to_owned()),
         };
-        let property = match CheckerEntry::named(&part.checker) {
-            Some(_) => violated_by(&part.checker),
-            None => &part.checker,
-        };
         Some(Self {
-            property: Vec::from_iter(property.split_whitespace()).join(" "),
+            property: property_of(part),
             detail: detail.unwrap_or_default(),
         })
     }

@@ -7,6 +7,7 @@ use super::*;
 use crate::coverage::Demands;
 use crate::evidence::Evidence;
 use crate::judge::{Outcomes, history_of};
+use crate::script::Layout;
 use crate::subject::{Description, Observed, Repeat, Subject};
 use crate::workload::Entry;
 
@@ -68,7 +69,7 @@ fn adding_an_entry_upgrades_the_file_and_keeps_its_lines() {
 #[test]
 fn a_failure_needs_the_weakest_faults_that_show_it() {
     let needs = |text: &str| {
-        Needs::find(entry(ENTRY).script.unwrap(), |it| {
+        Needs::find(entry(ENTRY).script.unwrap(), &Layout::default(), |it| {
             format!("{it:?}").contains(text)
         })
         .to_string()
@@ -140,9 +141,13 @@ fn an_accepted_failure_hides_no_other_in_the_same_run() {
         ..Regression::default()
     }];
     let run = |subject: &dyn Subject| {
-        Excusing { subject, accepted }
-            .observe(0, &|| false)
-            .outcomes
+        Excusing {
+            subject,
+            accepted,
+            layout: &Layout::default(),
+        }
+        .observe(0, &|| false)
+        .outcomes
     };
     assert_eq!(run(&register).verdict.answer(), Answer::Valid);
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_histories::{History, NodeId};
+use tribunal_histories::{History, NodeId, Outcome};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::cuts::{AFTERMATH_US, renamings};
@@ -37,6 +37,8 @@ pub struct Nearby {
 
 /// Runs a script and then variants of it, up to `count` in all, until one `fails`. The subject [keeps](Scripted::keep)
 /// that run, or else the first in which a node did not recover, or else the first.
+///
+/// Variants only add to the evidence of the script itself. If that has no verdict, neither has the failure.
 pub fn search_near(
     subject: &dyn Scripted,
     (seed, script): (u64, &Script),
@@ -47,8 +49,19 @@ pub fn search_near(
     let original = Outcomes::new(seed, History::default(), Verdict::merge("run", Vec::new()));
     let seen = Mutex::new(Seen::default());
     let lock = || seen.lock().unwrap_or_else(PoisonError::into_inner);
+    let variant = |number: usize| {
+        if number == count {
+            with_later_read(script, number)
+        } else {
+            variant(
+                script,
+                number,
+                subject.cluster().map(|it| script.affinity(it)),
+            )
+        }
+    };
     let trial = |number: usize, cancelled: &dyn Fn() -> bool| {
-        let (script, attempt) = variant(script, number, subject.cluster());
+        let (script, attempt) = variant(number);
         let Observed {
             outcomes: run,
             evidence,
@@ -69,6 +82,10 @@ pub fn search_near(
     };
 
     let mut found = trial(0, stop);
+    if found.is_none() && lock().lacks_success {
+        found = trial(count, stop);
+    }
+    let is_exact_valid = lock().valid > 0;
     if found.is_none() && lock().has_started {
         found = in_parallel(count - 1, stop, &|index, cancelled| {
             trial(index + 1, cancelled)
@@ -78,11 +95,7 @@ pub fn search_near(
 
     let unrecovered = lock().unrecovered.first().copied();
     let failing = found.as_ref().map(|it| it.0.number);
-    let (mut shown, attempt) = variant(
-        script,
-        failing.or(unrecovered.map(|it| it.0)).unwrap_or(0),
-        subject.cluster(),
-    );
+    let (mut shown, attempt) = variant(failing.or(unrecovered.map(|it| it.0)).unwrap_or(0));
     if shown.workload_until_us.is_some() {
         shown = subject.script_of(seed, attempt).unwrap_or(shown);
     }
@@ -95,11 +108,11 @@ pub fn search_near(
     let state = match found {
         Some(_) => State::Fails,
         None if stop() => undecided("interrupted"),
-        None if 4 * seen.valid < count => undecided(
-            seen.reasons
-                .first()
-                .map_or("the run did not end", |it| &it.1),
-        ),
+        None if !is_exact_valid || 4 * seen.valid < count => {
+            let first = seen.reasons.first();
+            let first = first.filter(|it| is_exact_valid || it.0 == 0);
+            undecided(first.map_or("the run did not end", |it| &it.1))
+        }
         None if !seen.has_trigger_of(script) => State::NotTriggered { runs: count },
         None => match unrecovered {
             Some((_, node)) => State::NotRecovered { node },
@@ -115,6 +128,19 @@ pub fn search_near(
         script: shown,
         evidence: seen.evidence.clone(),
     }
+}
+
+/// Returns the script itself with its last read repeated at the end. A fixed program may refuse or delay the few
+/// operations that the failure needed.
+fn with_later_read(script: &Script, number: usize) -> (Script, Attempt) {
+    let mut longer = script.clone();
+    longer.add_final(script.operations.iter().rfind(|it| !it.is_update()));
+    let attempt = Attempt {
+        number,
+        variation: 0,
+        shared_us: 0,
+    };
+    (longer, attempt)
 }
 
 /// Returns a node that served no client after the faults of an otherwise valid run.
@@ -135,6 +161,8 @@ fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
 #[derive(Default)]
 struct Seen {
     has_started: bool,
+    /// True if the last run has no verdict, and some of its operations did not succeed.
+    lacks_success: bool,
     valid: usize,
     evidence: Evidence,
     reasons: BTreeSet<(usize, String)>,
@@ -158,7 +186,10 @@ impl Seen {
                 .flat_map(|it| &it.holds)
                 .map(|hold| hold.point),
         );
-        if run.verdict.answer() == Answer::Valid {
+        if evidence.omissions.contains(&Omission::KnownFailureEndedRun) {
+            let why = "an accepted failure ends its run early".to_owned();
+            self.reasons.insert((number, why));
+        } else if run.verdict.answer() == Answer::Valid {
             // A variant may miss an aimed fault or a final read. `has_trigger_of` and `unrecovered_node` judge those.
             evidence.omissions.retain(|it| {
                 !matches!(
@@ -169,6 +200,7 @@ impl Seen {
             self.evidence.add(&evidence);
             self.valid += 1;
         } else {
+            self.lacks_success = run.history.operations().any(|it| it.outcome != Outcome::Ok);
             self.reasons
                 .insert((number, run.verdict.sentences.join("\n")));
         }

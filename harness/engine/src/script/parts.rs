@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use tribunal_histories::NodeId;
 
-use super::{Hold, Script, ScriptedOperation, nodes_of};
+use super::{Hold, Script, ScriptedOperation, nodes_of, targets_mut};
 use crate::nemesis::{Fault, Grudge};
 use crate::subject::Affinity;
 
@@ -105,23 +105,11 @@ impl Part {
 }
 
 fn rename(fault: &mut Fault, names: &[NodeId]) {
-    match fault {
-        Fault::Partition(grudge) => {
-            let node = NodeId::from_index;
-            *grudge = Grudge::between(names, |at, from| grudge.drops(node(at), node(from)));
-        }
-        Fault::Kill { nodes, .. }
-        | Fault::Restart { nodes }
-        | Fault::Pause { nodes }
-        | Fault::Resume { nodes }
-        | Fault::ClockRate { nodes, .. }
-        | Fault::ClockBump { nodes, .. }
-        | Fault::DiskSlow { nodes, .. }
-        | Fault::DiskFull { nodes }
-        | Fault::Own { nodes, .. } => {
-            *nodes = BTreeSet::from_iter(nodes.iter().map(|node| names[node.index()]));
-        }
-        _ => {}
+    if let Fault::Partition(grudge) = fault {
+        let node = NodeId::from_index;
+        *grudge = Grudge::between(names, |at, from| grudge.drops(node(at), node(from)));
+    } else if let Some(nodes) = targets_mut(fault) {
+        *nodes = BTreeSet::from_iter(nodes.iter().map(|node| names[node.index()]));
     }
 }
 
@@ -169,6 +157,7 @@ impl Script {
         let mut script = Self {
             healed_us: self.healed_us,
             warm_up: self.warm_up,
+            clients: self.clients,
             ..Self::default()
         };
         let mut faults = Vec::new();

@@ -15,7 +15,7 @@ use tribunal_histories::{Digest, Process};
 
 use super::parts::Part;
 use super::trials::{Trials, cores, in_parallel};
-use super::{Attempt, Odds, Script, Scripted, ScriptedOperation, odds};
+use super::{Attempt, Odds, Script, Scripted, odds};
 use crate::anomaly::involved;
 use crate::deadline::Deadline;
 use crate::delta::DeltaDebugging;
@@ -30,9 +30,6 @@ const GUESSES: [(usize, bool); 5] = [(0, true), (0, false), (8, true), (8, false
 
 /// Measuring the [odds](super::odds) may take a third as long as shrinking did, and at least this long.
 const MEASURING_MIN: Duration = Duration::from_secs(15);
-
-/// The time between the end of all faults and an added final operation.
-const SETTLE_US: u64 = 3_000_000;
 
 /// The state of shrinking a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -137,7 +134,7 @@ pub fn shrink(
         script: trials.script.clone(),
     };
     match subject.cluster() {
-        Some(affinity) => shrinker.cut(&mut best, affinity),
+        Some(affinity) => shrinker.cut(&mut best, trials.script.affinity(affinity)),
         None if subject.has_real_programs() => {
             // Nodes that differ keep their roles.
             let clients = trials
@@ -227,18 +224,13 @@ impl Shrinker<'_> {
                     .run(script, 0, 0, interrupted)
                     .is_some_and(|it| trials.fails_alike(&it.1))
             };
-            shrunk.needs = Some(Needs::find(best.script.clone(), fails)).filter(|_| !interrupted());
+            let needs = Needs::find(best.script.clone(), &trials.subject.layout(), fails);
+            shrunk.needs = Some(needs).filter(|_| !interrupted());
 
             // Without any operation, the script could never show that a fixed program works.
             let script = shrunk.script.insert(best.script.clone());
             if script.operations.is_empty() {
-                let last = trials.script.operations.last().cloned();
-                let at_us = script.healed_us + SETTLE_US;
-                script.operations.extend(last.map(|it| ScriptedOperation {
-                    at_us,
-                    is_last: true,
-                    ..it
-                }));
+                script.add_final(trials.script.operations.last());
             }
         }
 
@@ -349,7 +341,11 @@ impl Shrinker<'_> {
             .filter_map(|invoked| history.events()[history.pair(*invoked)?].time_ns());
 
         // A busy client invokes its operations late, but in their order.
-        let threads = self.trials.subject.cluster().map_or(1, |it| it.clients);
+        let threads = self
+            .trials
+            .subject
+            .cluster()
+            .map_or(1, |it| self.trials.script.affinity(it).clients);
         let (mut next, mut indexes) = (vec![0; threads], Vec::new());
         for operation in history.operations() {
             let Process::Client(client) = operation.process else {

@@ -35,7 +35,7 @@ impl Report<'_> {
 
         if self.status.answer() == Answer::Valid {
             self.headline = match standings {
-                [only] if !is_known(only) => state(&only.state),
+                [only] if !is_known(only) => state(only),
                 _ => "no kept failure fails".to_owned(),
             };
         }
@@ -52,25 +52,28 @@ fn fact(standing: &Standing) -> Fact {
         symptom => format!("{} ({symptom})", standing.id),
     };
     let Some(reason) = &standing.accepted else {
-        return Fact::new("kept", format!("{name}: {}", state(&standing.state)));
+        return Fact::new("kept", format!("{name}: {}", state(standing)));
     };
 
     let what = match standing.seen {
-        0 => state(&standing.state),
+        0 => state(standing),
         runs => format!("seen in {}", counted(runs, "run")),
     };
     let label = match standing.state {
         _ if is_known(standing) => "known",
-        State::Skipped | State::FailsDifferently => "accepted",
-        _ => "no longer seen",
+        State::SeedPasses | State::Passes { .. } | State::NotRecovered { .. } => "no longer seen",
+        _ => "accepted",
     };
     Fact::new(label, format!("{name}: {what}; reason: {reason}"))
 }
 
-fn state(state: &State) -> String {
+fn state(standing: &Standing) -> String {
     let nearby = |runs: &usize| counted(*runs as u64, "nearby run");
-    match state {
-        State::Skipped => "not in this run".to_owned(),
+    match &standing.state {
+        State::Skipped => match &standing.requires {
+            Some(what) => format!("skipped, because it needs {what}"),
+            None => "not in this run".to_owned(),
+        },
         State::NotRun { lacks } => format!("not run, because it needs {lacks}"),
         State::Undecided { .. } => "no verdict".to_owned(),
         State::NotTriggered { runs } => {

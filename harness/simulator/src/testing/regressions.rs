@@ -171,7 +171,7 @@ mod tests {
         };
 
         assert_eq!(read("17 a\n").unwrap(), [17]);
-        let failure = read("# format version 3\n17 a\n").unwrap_err();
+        let failure = read("# format version 999\n17 a\n").unwrap_err();
         assert!(failure.contains("upgrade Tribunal"), "{failure}");
         fs::remove_file(path).unwrap();
     }

@@ -104,6 +104,8 @@ pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
     #[arg(long, alias = "concurrency", value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
+    // The world of a kept failure adds the flag again.
+    #[arg(overrides_with = "clients")]
     clients: Option<Clients>,
 
     /// Maximum number of operations per run, not counting final reads [default: no limit; 150 in stepped runs]

@@ -49,7 +49,9 @@ impl Rerun<'_> {
         let words = recorded
             .get_args()
             .map(|it| it.to_string_lossy().into_owned());
-        let mut command = self.command(words, &folder.join(REGRESSION_FILE), true)?;
+        let flags = self.flags(&folder.join(REGRESSION_FILE), true)?;
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(again::with_flags(words, &flags));
         command.current_dir(recorded.get_current_dir().unwrap_or(Path::new(".")));
         // Of the recorded settings, those about the report do not apply to a replay.
         let settings = recorded
@@ -74,30 +76,20 @@ impl Rerun<'_> {
         entries.sort_by(|one, other| one.command.cmp(&other.command));
         entries.dedup_by(|one, other| one.command == other.command);
 
-        let (mut worst, file) = (0, absolute(path)?);
+        let mut worst = 0;
         for entry in entries {
-            let words = shell_words::split(&entry.command).map_err(Failure::usage)?;
-            let subject = words.iter().find(|word| word.ends_with(&entry.test));
-            let mut folders = [Path::new(".")].into_iter().chain(file.ancestors());
-            let folder =
-                folders.find(|it| subject.is_some_and(|subject| it.join(subject).is_file()));
-
-            let mut command = self.command(words, path, entry.script.is_some())?;
-            worst = worst.max(rank(command.current_dir(folder.unwrap_or(Path::new("."))))?);
+            let flags = self.flags(path, entry.script.is_some())?;
+            worst = worst.max(rank(&mut again::of_entry(&entry, path, &flags)?)?);
         }
         Ok(EXITS[worst])
     }
 
-    fn command(
-        &self,
-        words: impl IntoIterator<Item = String>,
-        file: &Path,
-        is_virtual: bool,
-    ) -> anyhow::Result<Command> {
-        let (report, mut flags) = (
-            &self.args.report,
-            vec!["--replaying".to_owned(), "--runs=0".to_owned()],
-        );
+    /// Returns the flags with which a command runs only the failures in a file.
+    fn flags(&self, file: &Path, is_virtual: bool) -> anyhow::Result<Vec<String>> {
+        let (report, mut flags) = (&self.args.report, vec!["--runs=0".to_owned()]);
+        if keeps_latest(&report.out, file) {
+            flags.push("--replaying".to_owned());
+        }
         for (flag, path) in [
             ("regressions", Some(file)),
             ("out-dir", Some(&report.out)),
@@ -132,11 +124,17 @@ impl Rerun<'_> {
                 flags.push(format!("--{flag}={}", self.resolved.0[flag].value));
             }
         }
-
-        let mut command = Command::new(std::env::current_exe()?);
-        command.args(again::with_flags(words, &flags));
-        Ok(command)
+        Ok(flags)
     }
+}
+
+/// Returns whether the latest run in `out` must stay the latest, so that the next `replay` finds the same failure.
+/// The failure of a run folder elsewhere does not depend on it.
+fn keeps_latest(out: &Path, file: &Path) -> bool {
+    let (Ok(out), Ok(file)) = (out.canonicalize(), file.canonicalize()) else {
+        return false;
+    };
+    file.starts_with(&out) || !file.ends_with(REGRESSION_FILE) && out.join("latest").exists()
 }
 
 /// Returns the entry beside the trace of a Maelstrom program, if that program is newer and no longer takes its steps.

@@ -1,5 +1,6 @@
 //! The regression file of a command: runs its failures first, and prepares new ones for `tribunal keep`.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,25 +9,34 @@ use tribunal_engine::command::{of_trace, quoted};
 use tribunal_engine::finding::Finding;
 use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::Outcomes;
-use tribunal_engine::regression::{Regression, Standing, State, Symptom, file, known_in};
-use tribunal_engine::script::{Script, search_near};
+use tribunal_engine::regression::{
+    Injected, Needs, Regression, Rerun, Standing, State, Symptom, damage, file, known_in,
+};
+use tribunal_engine::script::{Layout, Script, search_near};
 use tribunal_engine::subject::{Repeat, Subject};
 use tribunal_histories::History;
 use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
 use tribunal_report::progress::{Progress, note};
 
+use super::fit::{Audited, Fit, Obstacle, fit, setup_of};
 use crate::cli::again;
 use crate::cli::answer::AnswerArgs;
 use crate::cli::interrupt::interrupted;
 use crate::cli::keep::Keepable;
 use crate::cli::recording::KEPT;
 
+/// The extensions of subject files and Compose files.
+const SUBJECT_EXTENSIONS: [&str; 3] = ["toml", "yaml", "yml"];
+
 /// The entries of one test in a regression file.
 pub(crate) struct Regressions {
     path: PathBuf,
     test: String,
     entries: Vec<Regression>,
+    /// The entries of other tests.
+    others: Vec<Regression>,
+    audited: Option<Audited>,
 }
 
 /// Shrinks and describes a failing run.
@@ -80,7 +90,7 @@ impl Regressions {
         } else {
             file::read(&path)
         };
-        let mut entries = entries.map_err(|error| Failure::usage(format!("{error:#}")))?;
+        let entries = entries.map_err(|error| Failure::usage(format!("{error:#}")))?;
         if let Some(other) = entries.first()
             && flags.file.is_some()
             && flags.test_name.is_none()
@@ -93,7 +103,8 @@ impl Regressions {
             ));
         }
 
-        entries.retain(|it| it.test == test);
+        let (mut entries, others): (Vec<_>, _) =
+            entries.into_iter().partition(|it| it.test == test);
         for entry in entries.iter_mut().filter(|it| it.id.is_empty()) {
             entry.id = format!("seed {}", entry.seed);
         }
@@ -101,13 +112,60 @@ impl Regressions {
             path,
             test,
             entries,
+            others,
+            audited: None,
         })
     }
 
+    /// Takes over the entries of subject files that no longer exist, because the one in `folder` may be their new name.
+    pub(crate) fn adopt_orphans(&mut self, folder: &Path) {
+        // A file that serves several folders may name subjects that are in neither.
+        let is_beside = self.path == folder.join(file::NAME);
+        if !is_beside && !self.entries.is_empty() {
+            return;
+        }
+
+        let is_orphan = |entry: &Regression| {
+            let extension = Path::new(&entry.test).extension().unwrap_or_default();
+            SUBJECT_EXTENSIONS.iter().any(|it| extension == *it)
+                && !entry.id.is_empty()
+                && !folder.join(&entry.test).exists()
+                && !self.path.with_file_name(&entry.test).exists()
+                && again::folder_of(entry, &self.path).is_none()
+        };
+        let orphans: Vec<_> = self
+            .others
+            .iter()
+            .filter(|it| is_orphan(it))
+            .cloned()
+            .collect();
+        for name in BTreeSet::from_iter(orphans.iter().map(|it| &it.test)) {
+            note(&format!(
+                "warning: {} has entries for `{name}`, which does not exist; if that is now `{}`, replace the name there",
+                self.path.display(),
+                self.test
+            ));
+        }
+        self.entries.extend(orphans);
+    }
+
+    pub(crate) fn of_audit(self, audited: Audited) -> Self {
+        Self {
+            audited: Some(audited),
+            ..self
+        }
+    }
+
+    pub(super) fn layout(&self) -> Layout {
+        let audited = self.audited.as_ref();
+        audited.map(|it| it.layout.clone()).unwrap_or_default()
+    }
+
+    /// Returns the accepted failures. Those of a subject file that is gone may belong to another system.
     pub(super) fn accepted(&self) -> Vec<Regression> {
         self.entries
             .iter()
-            .filter(|it| it.accepted.is_some())
+            .filter(|it| it.accepted.is_some() && it.test == self.test)
             .cloned()
             .collect()
     }
@@ -122,23 +180,35 @@ impl Regressions {
     ) -> anyhow::Result<(Vec<Standing>, Vec<Found>)> {
         let (mut standings, mut found) = (Vec::new(), Vec::new());
         let mut progress = Progress::without_end(answer.quiet);
-        let count = answer.regressions.nearby_runs.into();
         let is_listed = |entry: &&Regression| !one_seed || entry.accepted.is_some();
 
         for entry in self.entries.iter().filter(is_listed) {
             let mut standing = Standing::of(entry);
-            match subject_for(entry, subjects) {
+            match fit(entry, subjects, self.audited.as_ref()) {
+                _ if entry.accepted.is_some() && entry.test != self.test => {
+                    let what = format!("the name `{}` instead of `{}`", self.test, entry.test);
+                    Obstacle::NotSelected(what).record(&mut standing);
+                }
                 _ if one_seed => {}
-                Err(lacks) => standing.state = State::NotRun { lacks },
-                Ok(plan) => {
+                Err(obstacle) => obstacle.record(&mut standing),
+                Ok(Fit {
+                    plan,
+                    script,
+                    caveat,
+                }) => {
                     progress.tick(&format!("running the kept failure {}", entry.id));
                     let finding = self.run_script_and_seed(
-                        entry,
+                        (entry, script.as_ref()),
                         subjects[plan],
-                        count,
+                        answer,
                         &mut standing,
                         investigate,
                     )?;
+                    if let Some(caveat) =
+                        caveat.filter(|_| standing.state < State::FailsDifferently)
+                    {
+                        caveat.record(&mut standing);
+                    }
 
                     let finding = finding.filter(|new| {
                         found
@@ -163,13 +233,13 @@ impl Regressions {
     /// differs slightly from that of the run that it was taken from.
     fn run_script_and_seed(
         &self,
-        entry: &Regression,
+        (entry, script): (&Regression, Option<&Script>),
         subject: &dyn Subject,
-        count: usize,
+        answer: &AnswerArgs,
         standing: &mut Standing,
         investigate: Investigate<'_>,
     ) -> anyhow::Result<Option<Finding>> {
-        let finding = self.run_entry(entry, subject, count, standing, investigate)?;
+        let finding = self.run_entry((entry, script), subject, answer, standing, investigate)?;
         let has_passed = matches!(
             standing.state,
             State::Passes { .. } | State::NotTriggered { .. } | State::NotRecovered { .. }
@@ -178,12 +248,8 @@ impl Regressions {
             return Ok(finding);
         }
 
-        let seed = Regression {
-            script: None,
-            ..entry.clone()
-        };
         let mut of_seed = Standing::of(entry);
-        let finding = self.run_entry(&seed, subject, count, &mut of_seed, investigate)?;
+        let finding = self.run_entry((entry, None), subject, answer, &mut of_seed, investigate)?;
         if matches!(of_seed.state, State::Fails | State::FailsDifferently) {
             *standing = of_seed;
         }
@@ -192,13 +258,19 @@ impl Regressions {
 
     fn run_entry(
         &self,
-        entry: &Regression,
+        (entry, script): (&Regression, Option<&Script>),
         subject: &dyn Subject,
-        count: usize,
+        answer: &AnswerArgs,
         standing: &mut Standing,
         investigate: Investigate<'_>,
     ) -> anyhow::Result<Option<Finding>> {
-        let (run, script) = repeat(entry, subject, count, standing);
+        let count = answer.regressions.nearby_runs.into();
+        let (run, script) = repeat((entry, script), subject, count, standing);
+        let is_refined = answer.regressions.replaying && answer.shrink != Effort::Off;
+        let refined = script
+            .as_ref()
+            .filter(|_| is_refined && entry.needs.is_none() && entry.accepted.is_none())
+            .and_then(|script| self.with_needs(entry, subject, &run, script));
         let recording = subject
             .artifacts(&run)
             .recording
@@ -228,7 +300,10 @@ impl Regressions {
             if fs::rename(&recording, &folder).is_err() {
                 kept(fs::remove_dir_all(&recording));
             }
-            kept(self.keepable(entry, &History::default()).write(&folder));
+            kept(
+                self.keepable(refined.as_ref().unwrap_or(entry), &History::default())
+                    .write(&folder),
+            );
             if let Some(shrunk) = finding
                 .as_mut()
                 .and_then(|it| it.shrinking.as_mut()?.run.as_mut())
@@ -242,6 +317,56 @@ impl Regressions {
             }
         }
         Ok(finding)
+    }
+
+    /// Returns an entry that was not shrunk with the faults that it needs, if it has failed in the run of a script.
+    fn with_needs(
+        &self,
+        entry: &Regression,
+        subject: &dyn Subject,
+        run: &Outcomes,
+        script: &Script,
+    ) -> Option<Regression> {
+        let symptom = &entry.symptom.group();
+        if Symptom::of_run(run)?.group() != *symptom {
+            return None;
+        }
+
+        let (layout, stop) = (self.layout(), &interrupted);
+        let rerun = Rerun {
+            subject,
+            run,
+            symptom,
+            stop,
+        };
+        let needs = Needs::find(script.clone(), &layout, |it| rerun.shows(it) == Some(true));
+        let times = Injected::of_history(&run.history, &layout).times(&needs);
+        (!interrupted()).then(|| Regression {
+            damage: entry.damage.map(|it| it.div_ceil(times.max(1))),
+            needs: Some(needs),
+            ..entry.clone()
+        })
+    }
+
+    /// Returns the [damage](Regression::damage) of a failure of real programs, before or after shrinking.
+    fn damage_of(&self, finding: &Finding, subject: &dyn Subject) -> Option<usize> {
+        let layout = self.layout();
+        let of_run = |run: &Outcomes| {
+            let injected = Injected::of_history(&run.history, &layout);
+            let times = finding.needs.as_ref().map_or(1, |it| injected.times(it));
+            Some(damage(subject, run, &finding.symptom, &interrupted)?.div_ceil(times.max(1)))
+        };
+
+        let original = of_run(&finding.run)?;
+        if finding.shrinking.is_none() {
+            return Some(original);
+        }
+        let shrunk = Outcomes::new(
+            finding.run.seed,
+            finding.history.clone(),
+            finding.verdict.clone(),
+        );
+        Some(original.max(of_run(&shrunk).unwrap_or_default()))
     }
 
     fn keepable(&self, entry: &Regression, history: &History) -> Keepable {
@@ -263,15 +388,27 @@ impl Regressions {
         let words = again::with_flags(again::arguments(), &[])
             .into_iter()
             .filter(|_| tribunal_audit::embedded::host().is_none());
+        let layout = self.layout();
+        let is_real_time = !subject.repeat().is_possible();
         let entry = Regression {
             seed: finding.run.seed,
             test: self.test.clone(),
             id: finding.fingerprint(),
             symptom: finding.symptom.clone(),
             needs: finding.needs.clone(),
+            faults: is_real_time.then(|| Injected::of_history(&finding.history, &layout).kinds()),
+            damage: finding
+                .is_grouped
+                .then(|| self.damage_of(finding, subject))
+                .flatten(),
             accepted: None,
             command: Vec::from_iter(words.map(|word| quoted(&portable(&word)))).join(" "),
-            setup: subject.setup(),
+            setup: setup_of(subject, finding.script.as_ref(), &layout),
+            groups: layout
+                .groups
+                .into_iter()
+                .filter(|it| !it.is_empty())
+                .collect(),
             script: finding.script.clone(),
         };
 
@@ -290,7 +427,7 @@ impl Regressions {
 
 /// Runs near the script of an entry, or else its seed, and updates its standing. Returns the deciding run and its script.
 fn repeat(
-    entry: &Regression,
+    (entry, script): (&Regression, Option<&Script>),
     subject: &dyn Subject,
     count: usize,
     standing: &mut Standing,
@@ -300,7 +437,7 @@ fn repeat(
             || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
     };
 
-    if let (Some(script), Repeat::Script(scripted)) = (&entry.script, subject.repeat()) {
+    if let (Some(script), Repeat::Script(scripted)) = (script, subject.repeat()) {
         let nearby = search_near(scripted, (entry.seed, script), count, &fails, &interrupted);
         standing.state = nearby.state;
         standing.evidence = nearby.evidence;
@@ -339,31 +476,4 @@ fn describe(entry: &Regression, subject: &dyn Subject, run: Outcomes) -> anyhow:
         needs: entry.needs.clone(),
         ..investigator.investigate(subject, run, Vec::new())?
     })
-}
-
-/// Returns the index of the subject that can run an entry, or what is missing for that.
-fn subject_for(entry: &Regression, subjects: &[&dyn Subject]) -> Result<usize, String> {
-    let fits = |subject: &&dyn Subject| entry.setup.is_empty() || subject.setup() == entry.setup;
-    let plan = subjects.iter().position(fits).ok_or(entry.setup.clone())?;
-    let Some(script) = &entry.script else {
-        return Ok(plan);
-    };
-
-    let (clients, nodes) = (script.client_count(), script.node_count());
-    if subjects[plan].client_count().is_some_and(|it| it < clients) {
-        return Err(format!("{clients} clients"));
-    }
-    if (1..nodes).contains(&subjects[plan].node_count()) {
-        return Err(format!("{nodes} nodes"));
-    }
-
-    match script
-        .faults
-        .iter()
-        .find(|it| !subjects[plan].can_inject(&it.1))
-    {
-        Some((_, fault)) => Err(format!("the fault `{fault}`")),
-        None if matches!(subjects[plan].repeat(), Repeat::Script(_)) => Ok(plan),
-        None => Err("virtual time".to_owned()),
-    }
 }

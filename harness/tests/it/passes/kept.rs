@@ -1,1 +1,170 @@
 //! A kept failure always runs, and an accepted one excuses only itself.
+
+use tribunal_test_needs::needs;
+
+use super::store;
+use crate::invocation::Place;
+
+const FILE: &str = "tribunal-regressions.txt";
+const LEDGER: &str = include_str!("kept/ledger.toml");
+const PROFILE: &str = "[profile.default]
+virtual-time = true
+time-limit = '2s'
+rate = 10
+clients = 2
+jobs = 1
+shrink = 'off'
+nearby-runs = 1";
+
+/// Returns a folder in which an audit has found that a kill of the indexer loses one number.
+fn ledger() -> Place {
+    let place = Place::with("tribunal.toml", PROFILE);
+    place.write("ledger.py", include_str!("kept/ledger.py"));
+    place.write("complete.py", include_str!("kept/complete.py"));
+    schedule(&place, &[("kill", "indexer")]);
+    place.run("audit ledger.toml --seed 0").with(1);
+    place
+}
+
+/// Schedules these faults of groups, one after another.
+fn schedule(place: &Place, faults: &[(&str, &str)]) {
+    let rounds = (0..).zip(faults).map(|(index, (fault, group))| {
+        let at_ms = 800 + 500 * index;
+        format!(
+            "[[schedule]]\nfault = '{fault}'\nof = '{group}'\nat = '{at_ms}ms'\nfor = '100ms'\n"
+        )
+    });
+    place.write(
+        "ledger.toml",
+        LEDGER.to_owned() + &String::from_iter(rounds),
+    );
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn an_accepted_failure_excuses_the_same_fault_of_the_same_group_and_no_larger_damage() {
+    let place = ledger();
+    place.run("keep --accept reindexed").with(0);
+    let entry = place.read(FILE);
+    assert!(
+        entry.contains("needs restart of indexer\n  damage 1\n"),
+        "{entry}"
+    );
+
+    let kill = ("kill", "indexer");
+    for (faults, flags, code, answer) in [
+        (&[kill, kill][..], "", 0, "apart from 1 known failure"),
+        (&[kill], "--set lose=3", 1, "exceeds the accepted 1"),
+        (&[("stop", "indexer")], "", 1, "is missing"),
+        (&[kill, ("kill", "archiver")], "", 1, "is missing"),
+        (&[kill], "--set style=terse", 2, "cannot look past"),
+    ] {
+        schedule(&place, faults);
+        let ended = place.run(&format!("audit ledger.toml --seed 0 {flags}"));
+        ended.with(code).says(answer);
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_kept_failure_follows_a_new_name_a_new_service_and_other_clients() {
+    let place = ledger();
+    let kept = place.run("keep").with(0);
+    assert!(!kept.err.contains("the entry"), "{kept:?}");
+
+    std::fs::remove_file(place.path().join("ledger.toml")).unwrap();
+    let proxy = "[group.proxy]\ncommand = ['sleep', '1000']\n[group.ledger]";
+    place.write("app.toml", LEDGER.replace("[group.ledger]", proxy));
+    place.run_all(
+        "1 audit app.toml --runs 0 --clients 1 => still fails
+        0 audit app.toml --runs 0 --clients 3 --set lose=0 => no longer fails
+        0 audit app.toml --seeds 0..1 --faults none => skipped, because it needs the fault",
+    );
+
+    let (without_helpers, _) = LEDGER.split_once("[group.indexer]").unwrap();
+    place.write("app.toml", without_helpers);
+    place.run_all("2 audit app.toml --runs 0 => the node n2 of `indexer`");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn keeping_a_failure_says_if_its_entry_does_not_fail() {
+    let place = ledger();
+    place.write(
+        "ledger.toml",
+        place.read("ledger.toml").replace("\"1\"", "\"0\""),
+    );
+    let kept = place.run("keep").with(0);
+    assert!(kept.err.contains("the entry does not fail"), "{kept:?}");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_replay_with_new_files_beside_the_program_has_a_verdict_and_a_timeline() {
+    let place = ledger();
+    let program = place.read("ledger.py");
+    let listing = "for name in os.listdir(os.path.dirname(__file__)):\n    print('saw', name, flush=True)\nif sys.argv";
+    place.write("ledger.py", program.replace("if sys.argv", listing));
+    place.run("audit ledger.toml --seed 0").with(1);
+
+    place.write("notes.txt", "");
+    place.run_all(
+        "1 replay target/tribunal/latest --out-dir again => still fails
+        0 logs again/latest => saw notes.txt",
+    );
+}
+
+/// Returns the store with an entry that has these further lines.
+fn store_with_entry(more: &str, lines: &str) -> Place {
+    let place = store(more);
+    let entry = "0 store.toml\nfailure a1\nviolates linearizability\nsymptom lost write";
+    place.write(FILE, format!("{entry}\n{lines}"));
+    place
+}
+
+#[needs(cc)]
+#[test]
+fn a_run_in_real_time_must_have_had_the_accepted_faults() {
+    let audit = "audit store.toml --real-time --network loopback --faults kill --time-limit 3 --seed 0 --keys 8 --set how=none";
+    for (needs, code) in [("power-failure", 1), ("restart", 0)] {
+        let place = store_with_entry("", &format!("accepted cache\nneeds {needs}"));
+        place.run(audit).with(code);
+    }
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn nearby_runs_do_not_stand_in_for_an_exact_run_without_a_verdict() {
+    let checker = r#"
+[checker.long]
+command = ["sh", "-c", '[ $(wc -l) -gt 12 ] && cat {here}/valid.json']"#;
+    let script = r#"needs no fault
+at 0.1 call [0,"write","x",1]
+at 0.5 call [0,"read","x",null]"#;
+
+    for (checker, code) in [(checker, 2), ("", 0)] {
+        let place = store_with_entry(checker, script);
+        place.write("valid.json", r#"{"valid": true}"#);
+        place
+            .run("audit store.toml --virtual-time --runs 0 --nearby-runs 3")
+            .with(code);
+    }
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_search_does_not_repeat_a_warm_up_that_ends_its_run() {
+    let place = store("");
+    let short_lived = r#"["timeout", "1", "{here}/store""#;
+    let subject = place.read("store.toml");
+    place.write(
+        "store.toml",
+        subject.replace(r#"["{here}/store""#, short_lived),
+    );
+
+    let flags = "--virtual-time --faults pause --runs 4 --shrink off --message-format json";
+    let events = place.run(&format!("audit store.toml {flags}")).json();
+    let runs = events.iter().filter(|it| it["event"] == "run");
+    let digests: std::collections::BTreeSet<_> = runs.map(|it| it["digest"].to_string()).collect();
+    assert_eq!(digests.len(), 4);
+}

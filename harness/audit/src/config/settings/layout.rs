@@ -4,6 +4,7 @@
 //! proxy becomes n4. So the nodes that random faults may hit are always the first ones.
 
 use tribunal_engine::quantity::counted;
+use tribunal_engine::script::Layout;
 use tribunal_engine::spelling;
 use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
@@ -245,6 +246,16 @@ impl Settings {
         groups
             .find(|it| it.nodes.contains(&node.index()))
             .expect("each node is in a group")
+    }
+
+    /// Returns the groups of the nodes, and those with clients.
+    pub fn layout(&self) -> Layout {
+        let groups = NodeId::all(self.nodes).map(|node| self.group_of(node).name.clone());
+        Layout {
+            groups: groups.collect(),
+            served: self.served.clone(),
+            commands: 0,
+        }
     }
 
     /// Returns whether the file describes a second version of a node.

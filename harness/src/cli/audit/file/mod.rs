@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{NODES_MAX, NetworkKind, Technique, inside};
+use tribunal_audit::server::{NODES_MAX, NetworkKind, Plan, Technique, inside};
 use tribunal_audit::world::{FirstRun, as_search, in_virtual_time, inner_run};
 use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
+use tribunal_engine::subject::Subject;
 use tribunal_engine::{quantity, sweep};
 use tribunal_report::directory::run_directory;
 use tribunal_report::folder::RunFolder;
@@ -21,6 +22,7 @@ use self::plans::Audit;
 use super::clock::Clock;
 use super::{COMMON_FLAGS, LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, nodes};
 use crate::cli::help::{Help, LIMITS, WORKLOAD, WithHelp};
+use crate::cli::session::Audited;
 use crate::cli::values::seconds;
 use crate::cli::{
     AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, corpus, interrupt,
@@ -241,7 +243,8 @@ impl Args {
         self.check_jobs(&clock, resolved)?;
 
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
-        self.plans(&audit, &clock, Path::new(""))?;
+        let plans = self.plans(&audit, &clock, Path::new(""))?;
+        let regressions = regressions.of_audit(self.audited(&plans[0], &clock));
         let directory = first.as_ref().map(|first| first.directory.clone());
         if self.self_test {
             // The first run has only chosen the kind of time.
@@ -290,7 +293,29 @@ impl Args {
             .zip(self.file.file_name())
             .filter(|_| self.file.is_file());
         let (folder, name) = own.unwrap_or((Path::new(""), self.file.as_os_str()));
-        Regressions::read(&self.answer, folder, &name.to_string_lossy())
+        let mut regressions = Regressions::read(&self.answer, folder, &name.to_string_lossy())?;
+        if own.is_some() && self.answer.regressions.test_name.is_none() {
+            regressions.adopt_orphans(folder);
+        }
+        Ok(regressions)
+    }
+
+    /// Returns what kept failures need to know about this audit.
+    fn audited(&self, plan: &Plan, clock: &Clock) -> Audited {
+        let mut layout = plan.settings.layout();
+        layout.commands = plan
+            .client_count()
+            .unwrap_or_default()
+            .saturating_sub(plan.options.concurrency);
+        if plan.settings.load_without_clients(plan.workload).is_some() {
+            layout.served.clear();
+        }
+        Audited {
+            settings: plan.settings.clone(),
+            layout,
+            has_nodes_flag: self.nodes.is_some(),
+            lacks_virtual_time: clock.fallback().is_some() && !self.pcap,
+        }
     }
 
     /// Returns whether the guide chooses the runs. Otherwise, they are those of the seeds.
