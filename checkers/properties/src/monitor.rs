@@ -200,6 +200,14 @@ impl Monitor {
         }
     }
 
+    /// Judges what only the absence of further events shows.
+    pub(crate) fn finish_events(&mut self) {
+        if self.violations.is_empty() {
+            let result = self.events_mut().finish();
+            self.violations.extend(result.err());
+        }
+    }
+
     /// Shares memory again with the monitor that this one was cloned from, for the properties that still remember the
     /// same. That saves memory and fingerprints. The comparisons cost something too, so call it only after several
     /// observations.

@@ -174,6 +174,11 @@ impl<'a> Fields<'a> {
         )
     }
 
+    /// Returns whether `ballot` has a name, as in `[3, "n1"]`.
+    pub(super) fn has_named_ballot(&self) -> bool {
+        self.get("ballot").is_some_and(|json| json.contains("\"n"))
+    }
+
     /// Reads an epoch and a counter, from their own fields or from ZooKeeper's 64-bit form.
     pub(super) fn zxid(&self) -> Result<(u64, u64), String> {
         match self.optional("zxid", Self::number)? {

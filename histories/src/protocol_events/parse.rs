@@ -32,6 +32,10 @@ pub struct EventLine<'a> {
     pub node: Option<Cow<'a, str>>,
     /// Its number among the events of this node since its start.
     pub seq: Option<u64>,
+    /// True if its ballot has the name of a node, and not a number.
+    pub has_named_ballot: bool,
+    /// True for a configuration of Raft whose `quorum` is not a majority.
+    pub has_own_quorum: bool,
 }
 
 /// Why a line with a marker has no event.
@@ -123,7 +127,18 @@ fn event_line<'a>(fields: &Fields<'a>, names: &mut NodeNames) -> Result<EventLin
         Protocol::Zab => zab_event(&name, fields)?.into(),
     };
 
+    let has_own_quorum = match event {
+        ProtocolEvent::Raft(RaftEvent::Configuration { voters, .. }) => {
+            let majority = voters.len() as u64 / 2 + 1;
+            fields
+                .optional("quorum", Fields::number)?
+                .is_some_and(|size| size != majority)
+        }
+        _ => false,
+    };
     Ok(EventLine {
+        has_named_ballot: fields.has_named_ballot(),
+        has_own_quorum,
         protocol,
         event,
         node: fields.optional("node", Fields::text)?,
@@ -153,11 +168,9 @@ fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<
         "append" => RaftEvent::Append {
             index: index()?,
             term: term()?,
-            value: if fields.has("value") {
-                fields.payload()?
-            } else {
-                Payload::UNKNOWN
-            },
+            value: fields
+                .optional("value", |fields, _| fields.payload())?
+                .unwrap_or(Payload::UNKNOWN),
         },
         "truncate" => RaftEvent::Truncate { index: index()? },
         "commit" => RaftEvent::Commit { index: index()? },

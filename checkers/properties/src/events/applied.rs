@@ -11,6 +11,7 @@ use tribunal_histories::{ByNode, NodeId, NodeSet};
 
 use super::context::{Checked, Context, Origin, Position, Problem, Witness, forget_below};
 use super::coverage::Unchecked;
+use super::cursor::{Cursor, Predecessor};
 use super::diagram::Cell;
 use super::rules::TOTAL_ORDER;
 use crate::{DiagnosticOnly, PropertyInfo, paxos, raft, zab};
@@ -32,20 +33,8 @@ struct Entry {
     nodes: NodeSet,
     /// The earliest position from which a node went directly to this one.
     follows: Option<(Position, Witness)>,
-}
-
-/// How far a node has applied.
-#[derive(Clone, Copy, Debug, Default, Hash)]
-struct Cursor {
-    /// The last entry that it has applied since its start.
-    last: Option<(Position, Witness)>,
-    /// Its highest snapshot since its start.
-    snapshot: Option<Position>,
-    /// A snapshot since the last entry, to which the node may have gone back.
-    rollback: Option<Position>,
-    /// True if it has restarted. A state machine on disk resumes anywhere, whatever the snapshot of the log is.
-    has_restarted: bool,
-    reports_snapshots: bool,
+    /// The earliest position from which a node went to this one, unless its state machine on disk was further.
+    resumes: Option<Position>,
 }
 
 impl Applied {
@@ -62,34 +51,12 @@ impl Applied {
         self.nodes.resize_with(nodes, Cursor::default);
     }
 
-    pub(super) fn restart(&mut self, node: NodeId) {
-        let cursor = &mut self.nodes[node.index()];
-        *cursor = Cursor {
-            has_restarted: true,
-            reports_snapshots: cursor.reports_snapshots,
-            ..Cursor::default()
-        };
+    pub(super) fn cursor(&self, node: NodeId) -> &Cursor {
+        &self.nodes[node.index()]
     }
 
-    pub(super) fn snapshot(&mut self, node: NodeId, position: Position) {
-        let cursor = &mut self.nodes[node.index()];
-        cursor.snapshot = cursor.snapshot.max(Some(position));
-        cursor.rollback = Some(position);
-        cursor.reports_snapshots = true;
-    }
-
-    /// Returns the last entry that a node's state includes, if it reports everything that could change that.
-    pub(super) fn state_of(&self, node: NodeId) -> Option<Position> {
-        let cursor = &self.nodes[node.index()];
-        let state = cursor.last.map(|(last, _)| last).max(cursor.snapshot);
-        state.filter(|_| cursor.reports_snapshots)
-    }
-
-    /// Returns the position from which a node goes directly to its next entry, if that is certain.
-    pub(super) fn predecessor(&self, node: NodeId) -> Option<Position> {
-        let cursor = &self.nodes[node.index()];
-        self.state_of(node)
-            .filter(|_| cursor.last.is_some() || !cursor.has_restarted)
+    pub(super) fn cursor_mut(&mut self, node: NodeId) -> &mut Cursor {
+        &mut self.nodes[node.index()]
     }
 
     /// Returns whether a node goes back to an entry that it has applied before.
@@ -99,15 +66,8 @@ impl Applied {
                 .get(&position)
                 .is_some_and(|entry| entry.nodes.contains(node))
         };
-        self.goes_back(node, position).is_some() && (self.is_forgotten(position) || has_applied())
-    }
-
-    fn goes_back(&self, node: NodeId, position: Position) -> Option<(Position, Witness)> {
-        let cursor = &self.nodes[node.index()];
-        let is_rollback = cursor.rollback.is_some_and(|snapshot| snapshot < position);
-        cursor
-            .last
-            .filter(|(last, _)| position <= *last && !is_rollback)
+        self.cursor(node).goes_back(position).is_some()
+            && (self.is_forgotten(position) || has_applied())
     }
 
     pub(super) fn is_forgotten(&self, position: Position) -> bool {
@@ -142,13 +102,13 @@ impl Applied {
         position: Position,
         value: Payload,
     ) -> Checked {
+        self.check_loaded(cx, at, position, value)?;
         self.check_order(cx, at, position, value)?;
 
-        let predecessor = self.predecessor(at.node).filter(|it| *it < position);
-        let cursor = &mut self.nodes[at.node.index()];
-        let last = cursor.last.replace((position, DiagnosticOnly(at)));
-        cursor.rollback = None;
-        let reports_snapshots = cursor.reports_snapshots;
+        let cursor = self.cursor_mut(at.node);
+        let (predecessor, reports_snapshots) =
+            (cursor.predecessor(position), cursor.reports_snapshots);
+        cursor.apply(at, position);
 
         if self.is_forgotten(position) {
             cx.unchecked.count(Unchecked::ForgottenEntries);
@@ -156,19 +116,29 @@ impl Applied {
         }
         let is_new = self.record(cx, at, position, value, predecessor)?;
 
-        if let Some((skipped, by)) = predecessor.and_then(|from| self.between(from, position)) {
-            return self.skipped(cx, (position, at), (skipped, by));
-        }
-        if !reports_snapshots
-            && last.is_some_and(|(last, _)| self.between(last, position).is_some())
-        {
-            cx.unchecked.count(Unchecked::SkippedEntries);
+        match predecessor {
+            Predecessor::Known(from) => {
+                if let Some(skipped) = self.between(from, position) {
+                    return self.skipped(cx, (position, at), skipped);
+                }
+            }
+            Predecessor::BeforeSnapshot(from) if self.between(from, position).is_some() => {
+                cx.unchecked.count(Unchecked::SkippedEntries);
+            }
+            Predecessor::BeforeRestart(from) if self.between(from, position).is_some() => {
+                cx.unchecked.count(Unchecked::ResumedEntries);
+            }
+            _ => {}
         }
 
+        // A node whose events were read earlier may have skipped this entry.
         if is_new && let Some((next, entry)) = self.after(position) {
             match entry.follows {
                 Some((from, by)) if from < position => {
                     return self.skipped(cx, (*next, by.0), (position, at));
+                }
+                _ if entry.resumes.is_some_and(|from| from < position) => {
+                    cx.unchecked.count(Unchecked::ResumedEntries);
                 }
                 None if !reports_snapshots => cx.unchecked.count(Unchecked::SkippedEntries),
                 _ => {}
@@ -184,7 +154,7 @@ impl Applied {
         at: Origin,
         position: Position,
         value: Payload,
-        predecessor: Option<Position>,
+        predecessor: Predecessor,
     ) -> Checked<bool> {
         let (agreement, order) = self.properties();
         let entry = self.entries.entry(position).or_insert(Entry {
@@ -192,6 +162,7 @@ impl Applied {
             witness: DiagnosticOnly(at),
             nodes: NodeSet::EMPTY,
             follows: None,
+            resumes: None,
         });
         let is_new = entry.nodes.is_empty();
         if !is_new {
@@ -214,12 +185,40 @@ impl Applied {
         }
 
         entry.nodes.insert(at.node);
-        if let Some(from) =
-            predecessor.filter(|from| entry.follows.is_none_or(|(known, _)| *from < known))
-        {
-            entry.follows = Some((from, DiagnosticOnly(at)));
+        match predecessor {
+            Predecessor::Known(from) if entry.follows.is_none_or(|(known, _)| from < known) => {
+                entry.follows = Some((from, DiagnosticOnly(at)));
+            }
+            Predecessor::BeforeRestart(from) if entry.resumes.is_none_or(|known| from < known) => {
+                entry.resumes = Some(from);
+            }
+            _ => {}
         }
         Ok(is_new)
+    }
+
+    /// Fails if the snapshot with which a node started includes the entry.
+    fn check_loaded(
+        &self,
+        cx: &Context,
+        at: Origin,
+        position: Position,
+        value: Payload,
+    ) -> Checked {
+        let Some((loaded, DiagnosticOnly(by))) = self.cursor(at.node).has_loaded(position) else {
+            return Ok(());
+        };
+        let sentence = format!(
+            "{} {} {} again after it had loaded a snapshot up to {}",
+            cx.name(at.node),
+            self.verb(),
+            self.describe(position),
+            self.describe(loaded)
+        );
+        Problem::violation(self.properties().1, &[by, at], sentence)
+            .at(position)
+            .rejecting(at.node, self.cell_of(position, value))
+            .fail()
     }
 
     fn check_order(
@@ -240,7 +239,7 @@ impl Applied {
         if self.protocol == Protocol::Zab {
             cx.checked(primary_order);
         }
-        if self.goes_back(at.node, position).is_none() {
+        if self.cursor(at.node).goes_back(position).is_none() {
             return Ok(());
         }
 

@@ -65,6 +65,8 @@ struct Progress {
     committed: Position,
     snapshot: Option<Position>,
     reports_starts: bool,
+    /// True from the loss of its disk until its next event other than a start.
+    is_wiped: bool,
     has_ended: bool,
 }
 
@@ -127,24 +129,25 @@ impl EventChecker {
         }
 
         let Some(protocol) = event.protocol() else {
-            nodes[index].reports_starts = true;
-            if let Some(family) = self
-                .family
-                .as_mut()
-                .filter(|_| self.active.contains(at.node))
-            {
-                family.restart(cx, at.node, *event == ProtocolEvent::Start { wiped: true });
-            }
+            self.start(at.node, *event == ProtocolEvent::Start { wiped: true });
             return Ok(());
         };
-        let family = self
-            .family
-            .get_or_insert_with(|| Family::new(protocol, nodes.len()));
+        let family = self.family.get_or_insert_with(|| {
+            let mut family = Family::new(protocol, nodes.len());
+            for (node, progress) in NodeId::all(nodes.len()).zip(&*nodes) {
+                family
+                    .applied
+                    .cursor_mut(node)
+                    .set_recovering(progress.reports_starts);
+            }
+            family
+        });
         self.active.insert(at.node);
         cx.events.count(event.name());
         *count += 1;
 
         let (action, progress) = (action_of(event), &mut nodes[index]);
+        progress.is_wiped = false;
         match action {
             Some((position, Action::Store(term))) => progress.stored = (term, position),
             Some((position, Action::Snapshot)) => {
@@ -176,6 +179,43 @@ impl EventChecker {
             family.forget_below(floor.unwrap_or_default());
         }
         family.observe(cx, at, event)
+    }
+
+    fn start(&mut self, node: NodeId, wiped: bool) {
+        let Details { cx, nodes, .. } = &mut self.details.0;
+        let progress = &mut nodes[node.index()];
+        progress.reports_starts = true;
+        progress.is_wiped |= wiped;
+        let Some(family) = &mut self.family else {
+            return;
+        };
+
+        if self.active.contains(node) {
+            family.restart(cx, node, progress.is_wiped);
+        }
+        family.applied.cursor_mut(node).set_recovering(true);
+    }
+
+    /// Records that events of a node are missing. Its state is then unknown, as after a start.
+    pub(super) fn lose_events(&mut self, node: NodeId) {
+        let Details { cx, nodes, .. } = &mut self.details.0;
+        cx.unchecked.count(Unchecked::LostLines);
+        let Some(progress) = nodes.get_mut(node.index()) else {
+            return;
+        };
+
+        (progress.reports_starts, progress.is_wiped) = (true, false);
+        if let Some(family) = &mut self.family {
+            family.restart(cx, node, false);
+        }
+    }
+
+    pub(crate) fn finish(&mut self) -> Result<(), Violation> {
+        let Some(family) = self.family.as_ref().filter(|_| !self.has_error) else {
+            return Ok(());
+        };
+        let result = family.finish(&mut self.details.0.cx);
+        self.conclude(result, None)
     }
 
     pub(crate) fn settle(&mut self, time: u64) -> Result<(), Violation> {

@@ -127,6 +127,10 @@ pub(super) struct Context {
     /// The size of the cluster, if Tribunal runs it, and so knows when each node starts.
     pub(super) cluster_size: Option<usize>,
     pub(super) has_clock: bool,
+    /// True once a ballot has had the name of a node, which a program may compare as text.
+    pub(super) has_named_ballots: bool,
+    /// True once a Raft node has reported a quorum other than a majority.
+    pub(super) has_own_quorums: bool,
     pub(super) names: Arc<NodeNames>,
     pub(super) events: Counters<&'static str>,
     pub(super) checks: Counters<&'static str>,

@@ -25,6 +25,16 @@ pub enum Unchecked {
     UnreportedStepDowns,
     /// Quorums were no longer counted, because the acceptors changed or one lost its disk.
     ChangedAcceptors,
+    /// A node skipped entries at a restart, so its state machine may be on disk.
+    ResumedEntries,
+    /// A restarted node was elected after a commit, and did not report its log.
+    UnreportedLeaderLogs,
+    /// Two ballots had the same round, and names whose order as text differs from that of their numbers.
+    UnorderedBallots,
+    /// Quorums were not counted, because a Raft node reported that it uses no majorities.
+    OwnQuorums,
+    /// The dump failed for a node in a group without clients, which may not run the protocol.
+    UndumpedNodes,
 }
 
 /// Counts of events and checks.

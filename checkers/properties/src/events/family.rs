@@ -94,7 +94,7 @@ impl Family {
     }
 
     pub(super) fn restart(&mut self, cx: &mut Context, node: NodeId, wiped: bool) {
-        self.applied.restart(node);
+        self.applied.cursor_mut(node).restart(wiped);
         match &mut self.specific {
             Specific::Raft(raft) => raft.restart(node, wiped),
             Specific::Paxos(paxos) => paxos.restart(cx, node, wiped),
@@ -134,8 +134,11 @@ impl Family {
                     ..*problem
                 })?;
             }
-            Some((position, Action::Snapshot)) => self.applied.snapshot(at.node, position),
-            _ => {}
+            Some((position, Action::Snapshot)) => {
+                self.applied.cursor_mut(at.node).snapshot(at, position)
+            }
+            Some(_) => self.applied.cursor_mut(at.node).set_recovering(false),
+            None => {}
         }
         Ok(())
     }
@@ -145,6 +148,14 @@ impl Family {
             Specific::Raft(raft) => raft.settle(cx, time),
             Specific::Paxos(paxos) => paxos.settle(cx, time),
             Specific::Zab(zab) => zab.settle(cx, time),
+        }
+    }
+
+    /// Runs the checks that need all events of the run.
+    pub(super) fn finish(&self, cx: &mut Context) -> Checked {
+        match &self.specific {
+            Specific::Raft(raft) => raft.finish(cx),
+            Specific::Paxos(_) | Specific::Zab(_) => Ok(()),
         }
     }
 

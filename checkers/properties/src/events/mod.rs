@@ -15,6 +15,7 @@ mod applied;
 mod checker;
 mod context;
 mod coverage;
+mod cursor;
 mod diagram;
 mod family;
 mod paxos;

@@ -55,6 +55,8 @@ struct Report {
     value: Payload,
     nodes: NodeSet,
     witness: Witness,
+    /// True if a quorum has accepted it under this ballot.
+    is_chosen: bool,
 }
 
 impl Report {
@@ -63,8 +65,23 @@ impl Report {
             value,
             nodes: NodeSet::EMPTY,
             witness: DiagnosticOnly(at),
+            is_chosen: false,
         }
     }
+}
+
+/// Returns whether a ballot is certainly below another. `[1, "n2"]` is above `[1, "n10"]` if names are compared as text.
+fn is_below(cx: &mut Context, one: Ballot, other: Ballot) -> bool {
+    if one >= other {
+        return false;
+    }
+
+    let is_disputed =
+        cx.has_named_ballots && one.0 == other.0 && one.1.to_string() > other.1.to_string();
+    if is_disputed {
+        cx.unchecked.count(Unchecked::UnorderedBallots);
+    }
+    !is_disputed
 }
 
 impl Slot {
@@ -89,6 +106,10 @@ impl Slot {
         };
         cx.checked(&shows_safe::INFO);
         if !chosen.value.conflicts_with(&later.value) {
+            return Ok(());
+        }
+        // Two chosen values contradict each other in either order.
+        if !later.is_chosen && !is_below(cx, *lowest, *ballot) {
             return Ok(());
         }
 
@@ -252,7 +273,7 @@ impl Paxos {
         node.has_accepted = true;
         for (promised, before) in node.promise.iter().chain(node.slot_promises.get(&slot)) {
             cx.checked(&promise_kept::INFO);
-            if ballot < *promised {
+            if is_below(cx, ballot, *promised) {
                 let node = cx.name(at.node);
                 let sentence = format!(
                     "{node} accepted {value:?} in slot {slot} under ballot {ballot} after it had promised ballot {promised}"
@@ -263,10 +284,10 @@ impl Paxos {
             }
         }
 
-        let is_chosen = self
+        proposal.is_chosen = self
             .quorum
             .is_some_and(|(voters, size)| proposal.nodes.and(voters).len() >= size);
-        if !is_chosen || state.chosen.is_some_and(|lowest| lowest <= ballot) {
+        if !proposal.is_chosen || state.chosen.is_some_and(|lowest| lowest <= ballot) {
             return state.check_later(cx, slot, &state.proposals[place]);
         }
         state.chosen = Some(ballot);

@@ -205,6 +205,10 @@ impl EventReader {
             self.monitor.events_mut().context(),
             &mut self.sources[source],
         );
+        cx.has_named_ballots |= line.has_named_ballot;
+        if line.has_own_quorum && !std::mem::replace(&mut cx.has_own_quorums, true) {
+            cx.unchecked.count(Unchecked::OwnQuorums);
+        }
         source.events += 1;
         source.position = source
             .position
@@ -278,7 +282,7 @@ impl EventReader {
         }
     }
 
-    /// Judges the events of a stopped node that still wait. After a missing one, its state is unknown, as after a start.
+    /// Judges the events of a stopped node that still wait.
     fn flush(&mut self, node: NodeId) {
         let Some(order) = self.orders.get_mut(&node) else {
             return;
@@ -294,11 +298,7 @@ impl EventReader {
         let mut next = std::mem::replace(&mut order.next, 1);
         for (seq, (at, event)) in std::mem::take(&mut order.waiting) {
             if seq != next {
-                self.checker()
-                    .context()
-                    .unchecked
-                    .count(Unchecked::LostLines);
-                self.observe(at, &ProtocolEvent::Start { wiped: false });
+                self.checker().lose_events(node);
             }
             self.observe(at, &event);
             next = seq.saturating_add(1);
@@ -350,6 +350,7 @@ impl EventReader {
     /// Closes all sources, and returns the monitor. `text_of` finds a line of a source again, for the report.
     pub fn finish(mut self, text_of: impl Fn(usize, u64) -> Option<String>) -> Monitor {
         (0..self.sources.len()).for_each(|source| self.close(source));
+        self.monitor.finish_events();
         self.checker().quote(text_of);
         self.monitor
     }

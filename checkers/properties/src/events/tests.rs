@@ -29,7 +29,11 @@ fn line(protocol: Protocol, short: &str) -> String {
     };
 
     let field = |(name, word): (&str, &str)| {
-        let quote = if word.starts_with('[') { "" } else { "\"" };
+        let quote = if word.starts_with('[') || word == "null" {
+            ""
+        } else {
+            "\""
+        };
         format!(",\"{name}\":{quote}{word}{quote}")
     };
     let fields: String = names.split(' ').zip(words).map(field).collect();
@@ -113,6 +117,59 @@ fn each_case_has_its_result_in_every_order() {
             }
         }
         assert_eq!(untested, BTreeSet::new());
+    }
+}
+
+#[test]
+fn assumptions_are_listed_in_every_order() {
+    let all = "snapshot 0, apply 1 a, apply 2 b, apply 3 c";
+    let committed = "term 1, role 1 leader, append 1 1 a, commit 1";
+    let cases = [
+        (
+            [all, "snapshot 0, apply 1 a, start, snapshot 1, apply 3 c"],
+            Some(Unchecked::ResumedEntries),
+        ),
+        (
+            [all, "snapshot 0, apply 1 a, start, apply 3 c"],
+            Some(Unchecked::ResumedEntries),
+        ),
+        (
+            [all, "snapshot 0, apply 1 a, start, snapshot 2, apply 3 c"],
+            None,
+        ),
+        (
+            [all, "snapshot 0, apply 1 a, apply 2 b, start, apply 3 c"],
+            None,
+        ),
+        (
+            [committed, "append 1 1 a, start, role 2 leader"],
+            Some(Unchecked::UnreportedLeaderLogs),
+        ),
+        (
+            [
+                committed,
+                "append 1 1 a, start, term 2, role 2 leader, append 2 2 b",
+            ],
+            None,
+        ),
+        (
+            [committed, r#"configuration ["n1","n2"] 1"#],
+            Some(Unchecked::OwnQuorums),
+        ),
+        ([committed, r#"configuration ["n1","n2"] 2"#], None),
+    ];
+
+    for (nodes, expected) in cases {
+        for seed in 0..64 {
+            let monitor = interleave(Protocol::Raft, &nodes, false, seed);
+            assert_eq!(result(&monitor), "valid", "{nodes:?}");
+            let coverage = monitor.events().unwrap().coverage().unwrap();
+            assert_eq!(
+                Vec::from_iter(coverage.unchecked.into_keys()),
+                Vec::from_iter(expected),
+                "{nodes:?}"
+            );
+        }
     }
 }
 

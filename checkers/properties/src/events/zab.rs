@@ -134,7 +134,7 @@ impl Zab {
         }
 
         if !self.delivered_before.contains_key(&zxid.epoch)
-            && let Some(state) = applied.state_of(at.node)
+            && let Some(state) = applied.cursor(at.node).state()
         {
             self.delivered_before
                 .insert(zxid.epoch, (state, DiagnosticOnly(at)));
@@ -180,7 +180,9 @@ impl Zab {
             .range(Zxid { counter: 0, ..zxid }..zxid)
             .next_back()
             && applied
-                .predecessor(at.node)
+                .cursor(at.node)
+                .predecessor(zxid)
+                .known()
                 .is_some_and(|from| from < *previous)
             && applied.get(*previous).is_none()
         {

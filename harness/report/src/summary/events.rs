@@ -96,6 +96,26 @@ fn describe(what: Unchecked, count: u64) -> String {
             "run",
             "in which quorums were no longer counted after acceptors changed or lost a disk",
         ),
+        Unchecked::ResumedEntries => (
+            "gap",
+            "in what a node applied after a restart, which a state machine on disk could explain: report its position as a `snapshot`",
+        ),
+        Unchecked::UnreportedLeaderLogs => (
+            "leader",
+            "whose log was unknown: after a restart, report an `append` for each recovered entry",
+        ),
+        Unchecked::UnorderedBallots => (
+            "comparison",
+            "of ballots with names such as n2 and n10, which may be ordered as text: use numbers",
+        ),
+        Unchecked::OwnQuorums => (
+            "run",
+            "in which quorums were not counted, because `quorum` was not a majority",
+        ),
+        Unchecked::UndumpedNodes => (
+            "node",
+            "without clients for which `dump` failed: let it print nothing for a node that does not run the protocol",
+        ),
     };
     format!("{} {rest}", counted(count, noun))
 }

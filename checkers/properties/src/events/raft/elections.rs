@@ -6,9 +6,10 @@ use std::ops::Bound::{Excluded, Unbounded};
 use tribunal_histories::{ByNode, NodeId, NodeSet};
 
 use super::entries::Entries;
-use super::log::Log;
+use super::log::Outline;
 use crate::DiagnosticOnly;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness, position};
+use crate::events::coverage::Unchecked;
 use crate::raft::{election_safety, leader_completeness, vote_once};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -18,14 +19,18 @@ pub(super) struct Elections {
     commits: BTreeMap<u64, Commit>,
     /// The candidate that each node has voted for, by term.
     votes: ByNode<BTreeMap<u64, (NodeId, Witness)>>,
+    /// The nodes that voted for a candidate in a term, and have lost their disks since.
+    wiped_votes: BTreeMap<(u64, NodeId), NodeSet>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct Leader {
     node: NodeId,
     witness: Witness,
-    /// The index and term of its last entry when it was elected.
-    log_end: Option<(u64, Option<u64>)>,
+    /// Its log when it was elected.
+    log: Option<Outline>,
+    /// Its log if it has reported every entry. Later events can refute that.
+    presumed_log: Option<Outline>,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
@@ -42,7 +47,12 @@ impl Elections {
     }
 
     pub(super) fn wipe(&mut self, node: NodeId) {
-        self.votes[node.index()].clear();
+        for (term, (candidate, _)) in std::mem::take(&mut self.votes[node.index()]) {
+            self.wiped_votes
+                .entry((term, candidate))
+                .or_default()
+                .insert(node);
+        }
     }
 
     pub(super) fn vote(
@@ -70,14 +80,21 @@ impl Elections {
         Some((*term, *witness))
     }
 
-    /// Returns the nodes that have voted for a candidate in a term.
+    /// Returns the nodes that have voted for a candidate in a term. It need not report its own vote.
     pub(super) fn supporters(
         &self,
         cx: &Context,
         term: u64,
         candidate: NodeId,
     ) -> Checked<NodeSet> {
-        let mut supporters = NodeSet::of(candidate);
+        let mut supporters = self
+            .wiped_votes
+            .get(&(term, candidate))
+            .copied()
+            .unwrap_or_default();
+        if !self.votes[candidate.index()].contains_key(&term) {
+            supporters.insert(candidate);
+        }
         for (node, votes) in NodeId::all(self.votes.len()).zip(&self.votes) {
             if let Some((voted, witness)) = votes.get(&term) {
                 cx.require_known(witness.0, NodeSet::of(*voted))?;
@@ -94,7 +111,8 @@ impl Elections {
         let leader = self.leaders.entry(term).or_insert(Leader {
             node: at.node,
             witness: DiagnosticOnly(at),
-            log_end: None,
+            log: None,
+            presumed_log: None,
         });
         if leader.node == at.node {
             return Ok(());
@@ -114,17 +132,42 @@ impl Elections {
         cx: &mut Context,
         entries: &Entries,
         term: u64,
-        log: &Log,
+        log: Outline,
     ) -> Checked {
-        let Some(leader) = self
-            .leaders
-            .get_mut(&term)
-            .filter(|it| it.log_end.is_none())
-        else {
+        let commit = self.highest_commit_before(term);
+        let Some(leader) = self.leaders.get_mut(&term).filter(|it| it.log.is_none()) else {
             return Ok(());
         };
-        leader.log_end = log.end_before(term);
-        self.check_complete(cx, entries, term, Some(log))
+        leader.log = Some(log);
+        commit.map_or(Ok(()), |commit| {
+            leader.check(cx, entries, term, leader.log.as_ref(), commit)
+        })
+    }
+
+    /// Records the log that the leader of a term has if it has reported every entry.
+    pub(super) fn presume_log(&mut self, term: u64, log: Outline) {
+        if let Some(leader) = self.leaders.get_mut(&term) {
+            leader.presumed_log = Some(log);
+        }
+    }
+
+    /// Records that a node has entries that it has not reported.
+    pub(super) fn refute_presumed_logs(&mut self, node: NodeId) {
+        for leader in self.leaders.values_mut().filter(|it| it.node == node) {
+            leader.presumed_log = None;
+        }
+    }
+
+    /// Checks the leaders that have never shown where their logs end.
+    pub(super) fn finish(&self, cx: &mut Context, entries: &Entries) -> Checked {
+        for (term, leader) in self.leaders.iter().filter(|(_, it)| it.log.is_none()) {
+            match (self.highest_commit_before(*term), &leader.presumed_log) {
+                (Some(commit), Some(log)) => leader.check(cx, entries, *term, Some(log), commit)?,
+                (Some(_), None) => cx.unchecked.count(Unchecked::UnreportedLeaderLogs),
+                (None, _) => {}
+            }
+        }
+        Ok(())
     }
 
     /// Records a commit by the leader of a term. The events of a later leader may have been read already.
@@ -137,63 +180,65 @@ impl Elections {
     ) -> Checked {
         self.commits.insert(term, commit);
 
-        for (later, _) in self.leaders.range((Excluded(term), Unbounded)) {
-            self.check_complete(cx, entries, *later, None)?;
-            if self.commits.contains_key(later) {
+        for (later, leader) in self.leaders.range((Excluded(term), Unbounded)) {
+            leader.check(cx, entries, *later, leader.log.as_ref(), (term, commit))?;
+            if self
+                .commits
+                .get(later)
+                .is_some_and(|own| own.index >= commit.index)
+            {
                 break;
             }
         }
         Ok(())
     }
 
-    /// Returns the last commit by a leader of this term or an earlier one, with the term of that leader.
-    pub(super) fn last_commit(&self, term: u64) -> Option<(u64, Commit)> {
-        self.commits
-            .range(..=term)
-            .next_back()
-            .map(|(term, commit)| (*term, *commit))
+    /// Returns the last entry that the leader of an earlier term has committed, with the term of that leader.
+    fn highest_commit_before(&self, term: u64) -> Option<(u64, Commit)> {
+        let earlier = self
+            .commits
+            .range(..term)
+            .map(|(term, commit)| (*term, *commit));
+        earlier.max_by_key(|(_, commit)| commit.index)
     }
 
-    /// Compares a leader with the last earlier commit. By log matching, that entry stands for all before it.
-    fn check_complete(
+    /// Returns whether the leader of an earlier term has committed an index.
+    pub(super) fn is_committed_before(&self, term: u64, index: u64) -> bool {
+        self.commits
+            .range(..term)
+            .any(|(_, commit)| commit.index >= index)
+    }
+}
+
+impl Leader {
+    /// Compares its log with an earlier leader's commit. By log matching, that entry stands for all before it.
+    fn check(
         &self,
         cx: &mut Context,
         entries: &Entries,
         term: u64,
-        log: Option<&Log>,
+        log: Option<&Outline>,
+        (commit_term, commit): (u64, Commit),
     ) -> Checked {
-        let leader = &self.leaders[&term];
-        let earlier = term.checked_sub(1).and_then(|term| self.last_commit(term));
-        let Some(((last_index, last_term), (commit_term, commit))) = leader.log_end.zip(earlier)
-        else {
+        let Some(log) = log else {
             return Ok(());
         };
-
         cx.checked(&leader_completeness::INFO);
-        let own_term = log.and_then(|log| log.term_at(commit.index));
-        let own_term = own_term.or(last_term.filter(|_| last_index == commit.index));
-        if last_index >= commit.index
-            && last_term.is_none_or(|last| last >= commit.term)
-            && own_term.is_none_or(|own| own == commit.term)
-        {
+        if !log.lacks(commit.index, commit.term) {
             return Ok(());
         }
 
         let by = commit.witness.0;
         let sentence = format!(
             "{} became leader in term {term} without entry {} of term {}, which {} committed in term {commit_term}",
-            cx.name(leader.node),
+            cx.name(self.node),
             commit.index,
             commit.term,
             cx.name(by.node),
         );
-        Problem::violation(
-            &leader_completeness::INFO,
-            &[by, leader.witness.0],
-            sentence,
-        )
-        .at(position(commit.index))
-        .showing(by.node, entries.cell(commit.index, commit.term, true))
-        .fail()
+        Problem::violation(&leader_completeness::INFO, &[by, self.witness.0], sentence)
+            .at(position(commit.index))
+            .showing(by.node, entries.cell(commit.index, commit.term, true))
+            .fail()
     }
 }

@@ -34,6 +34,25 @@ pub(super) struct Log {
     is_end_known: bool,
 }
 
+/// The terms of the entries at the end of a log. For example, `[(7, 3), (4, 2)]` says that entries 4 to 6 have term 2,
+/// and that those from 7 on have term 3.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Outline {
+    last_index: u64,
+    /// The first known index of each term, the newest first.
+    terms: Vec<(u64, u64)>,
+}
+
+impl Outline {
+    /// Returns whether the log certainly lacks an entry.
+    pub(super) fn lacks(&self, index: u64, term: u64) -> bool {
+        let own = self.terms.iter().find(|(first, _)| *first <= index);
+        index > self.last_index
+            || self.terms.first().is_some_and(|(_, last)| *last < term)
+            || own.is_some_and(|(_, own)| *own != term)
+    }
+}
+
 impl Log {
     /// Returns a log of which only this entry is known.
     pub(super) fn after(base: u64, base_term: Option<u64>) -> Self {
@@ -66,15 +85,24 @@ impl Log {
         self.is_end_known && index > self.base
     }
 
-    /// Returns the index and term of the last entry before those of `term`.
-    pub(super) fn end_before(&self, term: u64) -> Option<(u64, Option<u64>)> {
+    /// Describes the reported entries before those of `term`, back to the index `floor`.
+    pub(super) fn outline(&self, term: u64, floor: u64) -> Outline {
         let newer = self
             .entries
             .iter()
             .rev()
             .take_while(|entry| entry.term >= term);
-        let index = self.last_index()? - newer.count() as u64;
-        Some((index, self.term_at(index)))
+        let last_index = self.base + (self.entries.len() - newer.count()) as u64;
+
+        let mut terms: Vec<(u64, u64)> = Vec::new();
+        for index in (floor.clamp(self.base, last_index)..=last_index).rev() {
+            match (self.term_at(index), terms.last_mut()) {
+                (Some(term), Some((first, newer))) if term == *newer => *first = index,
+                (Some(term), _) => terms.push((index, term)),
+                (None, _) => {}
+            }
+        }
+        Outline { last_index, terms }
     }
 
     /// Removes the entries from `index` on.

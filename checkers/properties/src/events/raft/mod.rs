@@ -1,5 +1,6 @@
 //! Follows the state of each Raft node, and passes what it reports to the checks that compare nodes.
 
+mod configurations;
 mod elections;
 mod entries;
 mod log;
@@ -8,11 +9,12 @@ mod quorums;
 use std::collections::VecDeque;
 
 use tribunal_histories::protocol_events::RaftEvent;
-use tribunal_histories::{ByNode, NodeId, NodeSet, Role, Voters};
+use tribunal_histories::{ByNode, NodeId, Role, Voters};
 
+use self::configurations::Configurations;
 use self::elections::{Commit, Elections};
 use self::entries::Entries;
-use self::log::{Entry, Log};
+use self::log::{Entry, Log, Outline};
 use self::quorums::Claim;
 use super::context::{Checked, Context, Origin, Problem, Witness, position};
 use super::coverage::Unchecked;
@@ -26,8 +28,6 @@ pub(super) struct Raft {
     entries: Entries,
     elections: Elections,
     claims: VecDeque<Claim>,
-    /// The nodes that have lost their disks, and with them their votes.
-    wiped: NodeSet,
     /// False while only elections have been reported, so that it is unknown when a leader steps down.
     reports_step_downs: bool,
 }
@@ -43,9 +43,37 @@ struct Node {
     commit_index: u64,
     /// Entries up to this index have been compared with the committed ones.
     compared_index: u64,
-    /// Its configuration, and the one before.
-    configurations: Option<[Voters; 2]>,
-    has_restarted: bool,
+    applied_index: Option<u64>,
+    configurations: Option<Configurations>,
+    disk: Disk,
+    /// True if it may have acknowledged entries without reporting them, because a crash came between the two.
+    may_have_acknowledged: bool,
+}
+
+/// What the log of a node had at its start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Disk {
+    /// This is the first start that the events show, and none of them has shown an earlier entry.
+    #[default]
+    New,
+    Wiped,
+    Unknown,
+}
+
+impl Node {
+    /// Returns its log before it became the leader of a term. Older entries were compared with the committed ones.
+    fn outline(&self, term: u64) -> Outline {
+        self.log.outline(term, self.compared_index)
+    }
+
+    /// Ends a change of voters. Some implementations use the old ones until they have applied the change.
+    fn advance_configurations(&mut self) {
+        if let Some((configurations, last)) =
+            self.configurations.as_mut().zip(self.log.last_index())
+        {
+            configurations.advance(last, self.applied_index.unwrap_or(self.commit_index));
+        }
+    }
 }
 
 impl Raft {
@@ -55,17 +83,46 @@ impl Raft {
     }
 
     pub(super) fn restart(&mut self, node: NodeId, wiped: bool) {
+        let old = &self.nodes[node.index()];
         self.nodes[node.index()] = Node {
-            has_restarted: true,
+            disk: if wiped { Disk::Wiped } else { Disk::Unknown },
+            may_have_acknowledged: !wiped || old.may_have_acknowledged || old.log.base > 0,
             ..Node::default()
         };
         if wiped {
             self.elections.wipe(node);
-            self.wiped.insert(node);
         }
     }
 
     pub(super) fn observe(&mut self, cx: &mut Context, at: Origin, event: RaftEvent) -> Checked {
+        self.note_unreported_entries(at.node, event);
+        self.check(cx, at, event)?;
+        self.nodes[at.node.index()].advance_configurations();
+        Ok(())
+    }
+
+    pub(super) fn finish(&self, cx: &mut Context) -> Checked {
+        self.elections.finish(cx, &self.entries)
+    }
+
+    /// Notices if an event implies entries that a node has not reported. Its file may begin in the middle of its life.
+    fn note_unreported_entries(&mut self, id: NodeId, event: RaftEvent) {
+        let implied = match event {
+            RaftEvent::Append { index, .. } | RaftEvent::Truncate { index } => {
+                index.saturating_sub(1)
+            }
+            RaftEvent::Commit { index } | RaftEvent::Apply { index, .. } => index,
+            _ => return,
+        };
+        let node = &mut self.nodes[id.index()];
+        if node.disk != Disk::Unknown && node.log.last_index().is_none() && implied > node.log.base
+        {
+            node.disk = Disk::Unknown;
+            self.elections.refute_presumed_logs(id);
+        }
+    }
+
+    fn check(&mut self, cx: &mut Context, at: Origin, event: RaftEvent) -> Checked {
         if let RaftEvent::Term { term }
         | RaftEvent::Vote { term, .. }
         | RaftEvent::Append { term, .. } = event
@@ -89,17 +146,18 @@ impl Raft {
             }
             RaftEvent::Truncate { index } => self.truncate(cx, at, index),
             RaftEvent::Commit { index } => self.commit(cx, at, index),
-            RaftEvent::Apply { index, .. } => self.mark_committed(cx, at, index),
+            RaftEvent::Apply { index, .. } => {
+                self.nodes[at.node.index()].applied_index = Some(index);
+                self.mark_committed(cx, at, index)
+            }
             RaftEvent::Snapshot { index, term } => self.snapshot(cx, at, index, term),
             RaftEvent::Configuration { voters, outgoing } => {
                 let (node, new) = (
                     &mut self.nodes[at.node.index()],
                     Voters::joint(outgoing, voters),
                 );
-                let configurations = node.configurations.get_or_insert([new; 2]);
-                if configurations[0] != new {
-                    *configurations = [new, configurations[0]];
-                }
+                let configurations = node.configurations.get_or_insert(Configurations::new(new));
+                configurations.report(new, node.log.last_index());
                 cx.require_known(at, new.all())
             }
             _ => Ok(()),
@@ -146,8 +204,14 @@ impl Raft {
         }
 
         self.elections.elect(cx, at, term)?;
-        self.elections
-            .show_log(cx, &self.entries, term, &node.log)?;
+        // Only an audit that follows a running node is sure to have seen all of its first life.
+        let is_complete = node.disk == Disk::Wiped || node.disk == Disk::New && cx.has_clock;
+        if is_complete || node.log.last_index().is_some() {
+            self.elections
+                .show_log(cx, &self.entries, term, node.outline(term))?;
+        } else if node.disk == Disk::New {
+            self.elections.presume_log(term, node.outline(term));
+        }
         self.claim(cx, at, term, None);
         Ok(())
     }
@@ -192,6 +256,10 @@ impl Raft {
         }
 
         let node = &mut self.nodes[at.node.index()];
+        // A dump may print the role before the log.
+        if node.log.last_index().is_none() && node.leads > Some(entry.term) {
+            self.elections.refute_presumed_logs(at.node);
+        }
         node.log.put(index, entry);
         node.compared_index = node.compared_index.min(index - 1);
         let previous_term = node.log.term_at(index - 1).filter(|_| index > 1);
@@ -199,7 +267,7 @@ impl Raft {
 
         if node.leads == Some(entry.term) && previous_term != Some(entry.term) {
             self.elections
-                .show_log(cx, &self.entries, entry.term, &node.log)?;
+                .show_log(cx, &self.entries, entry.term, node.outline(entry.term))?;
         }
         Ok(())
     }

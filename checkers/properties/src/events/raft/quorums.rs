@@ -2,9 +2,10 @@
 //!
 //! The line of a follower may be read after that of its leader. So a claim waits until all events up to its time are in.
 
-use tribunal_histories::{NodeId, NodeSet, Voters};
+use tribunal_histories::{NodeId, NodeSet};
 
 use super::Raft;
+use super::configurations::Configurations;
 use crate::DiagnosticOnly;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness, position};
 use crate::events::rules::{COMMIT_QUORUM, ELECTION_QUORUM};
@@ -17,8 +18,7 @@ pub(super) struct Claim {
     term: u64,
     /// The index and term of the entry that it committed, or `None` for its election.
     entry: Option<(u64, u64)>,
-    /// Its last two configurations. Implementations differ in which of them decides during a change.
-    configurations: [Voters; 2],
+    configurations: Configurations,
     /// The nodes that may hold the entry without having reported it.
     unreported: NodeSet,
 }
@@ -26,8 +26,7 @@ pub(super) struct Claim {
 impl Claim {
     fn has_quorum(&self, nodes: NodeSet) -> bool {
         self.configurations
-            .iter()
-            .any(|voters| voters.has_quorum(nodes))
+            .has_quorum(nodes, self.entry.map(|(index, _)| index))
     }
 }
 
@@ -35,7 +34,7 @@ impl Raft {
     pub(super) fn claim(&mut self, cx: &Context, at: Origin, term: u64, entry: Option<(u64, u64)>) {
         let Some(configurations) = self.nodes[at.node.index()]
             .configurations
-            .filter(|_| cx.has_clock)
+            .filter(|_| cx.has_clock && !cx.has_own_quorums)
         else {
             return;
         };
@@ -55,7 +54,7 @@ impl Raft {
         let nodes = NodeId::all(self.nodes.len()).zip(&self.nodes);
         nodes
             .filter(|(_, node)| {
-                index <= node.log.base || node.has_restarted && !node.log.is_known_at(index)
+                index <= node.log.base || node.may_have_acknowledged && !node.log.is_known_at(index)
             })
             .map(|(id, _)| id)
             .collect()
@@ -79,7 +78,7 @@ impl Raft {
         let at = claim.witness.0;
         let supporters = self.elections.supporters(cx, claim.term, at.node)?;
         cx.checked(&ELECTION_QUORUM);
-        if claim.has_quorum(supporters.or(self.wiped)) {
+        if claim.has_quorum(supporters) {
             return Ok(());
         }
 
@@ -88,7 +87,7 @@ impl Raft {
             cx.name(at.node),
             claim.term,
             cx.list(supporters),
-            cx.list(claim.configurations[0].all()),
+            cx.list(claim.configurations.current.all()),
         );
         Problem::violation(&ELECTION_QUORUM, &[at], sentence).fail()
     }
@@ -98,15 +97,11 @@ impl Raft {
             return Ok(());
         };
         // The leader may have learned of an earlier leader's commit, which had other voters.
-        let earlier = claim
-            .term
-            .checked_sub(1)
-            .and_then(|term| self.elections.last_commit(term));
-        if earlier.is_some_and(|(_, commit)| commit.index >= index) {
+        if self.elections.is_committed_before(claim.term, index) {
             return Ok(());
         }
 
-        let (at, voters) = (claim.witness.0, claim.configurations[0].all());
+        let (at, voters) = (claim.witness.0, claim.configurations.current.all());
         let unreported = claim.unreported.or(self.unreported(index));
         cx.checked(&COMMIT_QUORUM);
         if !claim.has_quorum(holders.or(unreported)) {
