@@ -9,7 +9,7 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader};
+use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader, Unchecked};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::Judged;
@@ -75,6 +75,17 @@ impl JudgedEvents {
             reader,
             &Vec::from_iter(dumps.iter().map(|(_, path)| &**path)),
         ))
+    }
+
+    /// Records that the dumps of this many nodes are missing.
+    pub(crate) fn add_undumped(&mut self, nodes: usize) {
+        if let Some(coverage) = &mut self.coverage
+            && nodes > 0
+        {
+            coverage
+                .unchecked
+                .insert(Unchecked::UndumpedNodes, nodes as u64);
+        }
     }
 
     /// Adds the verdicts to those of a run. A violation comes first, because it explains whatever clients saw.

@@ -67,7 +67,8 @@ impl Judge<'_> {
                 return Ok(());
             }
         };
-        judged.events = self.judge_dumps(protocol, dumps.map_err(|error| error.to_string())?)?;
+        let dumps: Vec<String> = dumps.map_err(|error| error.to_string())?;
+        judged.events = self.judge_dumps(protocol, settings.served.iter().copied().zip(dumps))?;
         Ok(())
     }
 
@@ -83,32 +84,49 @@ impl Judge<'_> {
         };
         let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
 
-        let dumps = settings.served.iter().map(|node| {
+        let dump = |node: NodeId| {
             let start = self.programs().program(
-                Some(ProcessOwner::Node(*node)),
+                Some(ProcessOwner::Node(node)),
                 command,
                 &format!("{node}.dump"),
             )?;
-            ask(&start, &"".into(), timeout).map_err(|why| {
+            let dump = ask(&start, &"".into(), timeout).map_err(|why| {
                 with_log(vec![format!("the dump of {node} {why}")], &start.log).join("\n")
-            })
-        });
-        let dumps: Vec<String> = dumps.collect::<Result<_, _>>()?;
-        if !dumps.iter().any(|dump| has_event(dump)) {
+            })?;
+            Ok::<_, String>((node, dump))
+        };
+
+        let (mut dumps, mut undumped) = (Vec::new(), 0);
+        for group in &settings.groups {
+            let results = Vec::from_iter(group.ids().map(dump));
+            // Such a group may be a proxy or a worker, which has none of the files that the command reads.
+            let has_clients = group.ids().any(|node| settings.served.contains(&node));
+            if !has_clients && results.iter().all(Result::is_err) {
+                undumped += results.len();
+            } else {
+                dumps.extend(results.into_iter().collect::<Result<Vec<_>, _>>()?);
+            }
+        }
+        if !dumps.iter().any(|(_, dump)| has_event(dump)) {
             return Err("`dump` printed no event on its standard output".to_owned());
         }
 
         judged.events = self.judge_dumps(table.protocol, dumps)?;
+        judged.events.add_undumped(undumped);
         Ok(())
     }
 
-    fn judge_dumps(&self, protocol: Protocol, dumps: Vec<String>) -> Result<JudgedEvents, String> {
+    fn judge_dumps(
+        &self,
+        protocol: Protocol,
+        dumps: impl IntoIterator<Item = (NodeId, String)>,
+    ) -> Result<JudgedEvents, String> {
         let mut files = Vec::new();
-        for (node, dump) in self.plan.settings.served.iter().zip(dumps) {
+        for (node, dump) in dumps {
             let path = self.folder.join(format!("{node}.events.jsonl"));
             fs::write(&path, dump)
                 .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-            files.push((*node, path));
+            files.push((node, path));
         }
         JudgedEvents::of_dumps(protocol, self.plan.nodes, &files).map_err(|error| error.to_string())
     }
