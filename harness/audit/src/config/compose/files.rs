@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::service::{Read, items, only_known, text};
 use super::variables::Variables;
-use super::yaml::{self, Value, Yaml};
+use super::yaml::{self, MergeTag, Value, Yaml};
 use super::{OURS, plain};
 
 /// The most files that are read, and the longest chain of `include` or `extends`.
@@ -256,7 +256,13 @@ fn as_mapping(yaml: &mut Yaml, key: &str) -> Read<()> {
 }
 
 /// Overrides the value of a key: mappings are merged, most lists are joined, and everything else is replaced.
+/// So is a value with a tag.
 fn merge(base: &mut Yaml, mut new: Yaml, key: &str) -> Read<()> {
+    if new.tag.is_some() || base.tag == Some(MergeTag::Reset) {
+        *base = new;
+        return Ok(());
+    }
+
     for yaml in [&mut *base, &mut new] {
         if MAPPINGS.contains(&key) {
             as_mapping(yaml, key)?;

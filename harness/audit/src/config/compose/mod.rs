@@ -126,6 +126,7 @@ fn compose(
     let name = project_name(&mut top, here, &mut variables)?;
     files.fill(&mut top, &mut variables)?;
     files.resolve(&mut top, &mut variables, 0)?;
+    top.remove_resets();
 
     let ours = top.get(OURS).cloned().unwrap_or_default();
     let ignored = ours

@@ -14,6 +14,9 @@ use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart,
 use crate::config::image::HealthCheckConfig;
 use crate::config::tables::UpgradeTable;
 
+/// How long Compose waits for a service to stop, unless the file says otherwise.
+const STOP_GRACE_PERIOD: Duration = Duration::from_secs(10);
+
 pub(super) type Read<T> = Result<T, ConfigError>;
 
 /// Returns the string at a key, if the key is there.
@@ -143,7 +146,7 @@ impl Project<'_> {
         group.after = self.dependencies(service)?;
         group.health = Health::of(Probe::Image(self.health(service)?));
         group.restart = restart(service)?;
-        group.stop_timeout = duration(service, "stop_grace_period")?.unwrap_or(group.stop_timeout);
+        group.stop_timeout = duration(service, "stop_grace_period")?.unwrap_or(STOP_GRACE_PERIOD);
         if let Some(signal) = service.get("stop_signal") {
             group.stop_signal = Some(signal_named(&literal(
                 signal.place,

@@ -204,3 +204,49 @@ fn resolver_settings_and_restart_policies_are_read() {
         ["deploy.restart_policy.delay", "extra_hosts.outside"]
     );
 }
+
+#[test]
+fn tags_replace_and_remove_earlier_values() {
+    let settings = read(
+        "services:
+  base: {image: a, expose: [1], restart: always, environment: {A: 1, PATH: 2}, depends_on: [other]}
+  other: {image: a}
+  db:
+    extends: base
+    expose: !override [2]
+    restart: !reset null
+    environment: {PATH: !reset null}
+    depends_on: {other: !reset {}}",
+    )
+    .unwrap();
+
+    let db = settings.groups.iter().find(|it| it.name == "db").unwrap();
+    assert_eq!(db.fixed_port, Some(2));
+    assert_eq!(db.restart, crate::config::group::Restart::Never);
+    assert_eq!(Vec::from_iter(db.environment.keys()), ["A"]);
+    assert!(db.after.is_empty());
+    assert!(
+        read("services: {db: {image: !other a}}")
+            .unwrap_err()
+            .contains("unknown tag `!other`")
+    );
+}
+
+#[test]
+fn services_stop_as_in_compose() {
+    let stop = |keys: &str| {
+        let db = read(&format!("services: {{db: {{image: a, {keys}}}}}"))
+            .ok()?
+            .groups
+            .remove(0);
+        Some((db.stop_signal?.as_raw(), db.stop_timeout.as_secs()))
+    };
+
+    assert_eq!(stop("stop_signal: sigint"), Some((2, 10)));
+    assert_eq!(
+        stop("stop_signal: SIGRTMIN+3, stop_grace_period: 1s"),
+        Some((37, 1))
+    );
+    assert_eq!(stop("stop_signal: RTMAX-1"), Some((63, 10)));
+    assert_eq!(stop("stop_signal: SIGRTMIN+31"), None);
+}

@@ -1,6 +1,6 @@
 //! Reads everything that a service mounts: `volumes`, `tmpfs`, `configs` and `secrets`.
 
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 
 use super::Project;
 use super::service::{Read, flag, items, text};
@@ -85,7 +85,11 @@ source
                 text(options, "o")?.is_some_and(|it| it.split(',').any(|it| it == "bind"));
             match text(options, "device")?.filter(|_| is_bind) {
                 Some(path) => {
-                    volume.source = VolumeSource::of_path(&path, &self.files.of(options).folder)
+                    let path = Path::new(&path).join(std::mem::take(&mut volume.subpath));
+                    volume.source = VolumeSource::of_path(
+                        &path.to_string_lossy(),
+                        &self.files.of(options).folder,
+                    );
                 }
                 None => self.keys.refuse("volumes.driver_opts", options)?,
             }
@@ -106,7 +110,8 @@ source
             &bind,
             "create_host_path propagation selinux",
         )?;
-        self.keys.only("volumes.volume", &volume, "nocopy")?;
+        self.keys
+            .only("volumes.volume", &volume, "nocopy subpath")?;
 
         let source = match (text(yaml, "type")?.as_deref(), text(yaml, "source")?) {
             (Some("volume"), Some(name)) => VolumeSource::Named(name),
@@ -131,11 +136,33 @@ source
             return Err(yaml.wrong(format!("{} does not exist", path.display())));
         }
 
+        let subpath = subpath(&volume, &source)?;
         let target = text(yaml, "target")?.unwrap_or_default();
         Ok(Volume {
             is_read_only: flag(yaml, "read_only")?.unwrap_or(false),
-            copies: flag(&volume, "nocopy")? != Some(true),
+            copies: flag(&volume, "nocopy")? != Some(true) && subpath.as_os_str().is_empty(),
+            subpath,
             ..Volume::new(source, &target).map_err(|why| yaml.wrong(why))?
         })
     }
+}
+
+/// Reads the folder of a volume that is mounted instead of all of it.
+fn subpath(options: &Yaml, source: &VolumeSource) -> Read<PathBuf> {
+    let Some(yaml) = options.get("subpath") else {
+        return Ok(PathBuf::new());
+    };
+    if !matches!(source, VolumeSource::Named(_)) {
+        return Err(yaml.wrong("`subpath` needs `type: volume` and a `source`"));
+    }
+
+    let parts = Path::new(yaml.text("subpath")?).components();
+    let path: PathBuf = parts.filter(|it| *it != Component::CurDir).collect();
+    if path
+        .components()
+        .any(|it| !matches!(it, Component::Normal(_)))
+    {
+        return Err(yaml.wrong("`subpath` must be a relative path without `..`"));
+    }
+    Ok(path)
 }

@@ -17,6 +17,16 @@ pub(super) struct Yaml {
     /// The number of lines before it, or before its key.
     pub(super) place: usize,
     pub(super) value: Value,
+    pub(super) tag: Option<MergeTag>,
+}
+
+/// A tag that changes how a value is merged with that of an earlier file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MergeTag {
+    /// `!override` replaces the earlier value.
+    Override,
+    /// `!reset` removes it.
+    Reset,
 }
 
 /// Compares the values, wherever they were written.
@@ -121,13 +131,26 @@ impl Yaml {
         }
         let null = |item: &Self| Self {
             place: item.place,
-            value: Value::Null,
+            ..Self::default()
         };
         Ok(self
             .texts(key)?
             .into_iter()
             .zip(self.items().iter().map(null))
             .collect())
+    }
+
+    /// Removes everything that has the tag `!reset`, once all files are merged.
+    pub(super) fn remove_resets(&mut self) {
+        let is_kept = |yaml: &mut Self| {
+            yaml.remove_resets();
+            yaml.tag != Some(MergeTag::Reset)
+        };
+        match &mut self.value {
+            Value::List(items) => items.retain_mut(is_kept),
+            Value::Map(entries) => entries.retain_mut(|(_, yaml)| is_kept(yaml)),
+            Value::Null | Value::Scalar(..) => {}
+        }
     }
 
     /// Returns the number of its nodes and of its levels.
@@ -235,13 +258,19 @@ impl<'a> Reader<'a> {
             _ => return Ok(None),
         };
 
-        if let Some(tag) = tag.filter(|tag| !tag.is_yaml_core_schema()) {
-            return Err((
-                place,
-                format!("the tag `!{}` is not supported; remove it", tag.suffix),
-            ));
-        }
-        let node = Yaml { place, value };
+        let own_tag = tag.filter(|tag| !tag.is_yaml_core_schema());
+        let (value, tag) = match own_tag.as_ref().map(|tag| tag.suffix.as_str()) {
+            None => (value, None),
+            Some("override") => (value, Some(MergeTag::Override)),
+            Some("reset") => (Value::Null, Some(MergeTag::Reset)),
+            Some(other) => {
+                return Err((
+                    place,
+                    format!("unknown tag `!{other}`; expected `!override` or `!reset`"),
+                ));
+            }
+        };
+        let node = Yaml { place, value, tag };
         if anchor != 0 {
             self.anchors.push((anchor, node.clone()));
         }

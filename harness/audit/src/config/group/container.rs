@@ -58,6 +58,8 @@ pub(crate) struct Attachment {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Volume {
     pub(crate) source: VolumeSource,
+    /// The folder of the source that is mounted. Empty for all of it.
+    pub(crate) subpath: PathBuf,
     pub(crate) target: PathBuf,
     pub(crate) is_read_only: bool,
     /// True if a new volume begins with the image's files at its target.
@@ -101,6 +103,7 @@ impl Volume {
         }
         Ok(Self {
             source,
+            subpath: PathBuf::new(),
             target: path,
             is_read_only: false,
             copies: true,
@@ -326,7 +329,7 @@ impl Group {
             self.health.timeout = self.health.timeout.max(timing.total());
         }
         self.fixed_port = self.fixed_port.or(config.port.filter(|_| !is_told_port));
-        // A node is stopped only after it was judged, so an exotic signal may be replaced by the usual one.
+        // An unknown signal is replaced by the usual one.
         let signal = config
             .stop_signal
             .and_then(|name| signal_named(&literal(place, &name)).ok());

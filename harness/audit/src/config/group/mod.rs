@@ -2,6 +2,7 @@
 
 pub(crate) mod container;
 mod from_tables;
+mod signals;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -10,28 +11,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use toml::Spanned;
 use tribunal_histories::NodeId;
 
 use self::container::ContainerSpec;
-use super::error::{ConfigError, Text, named};
+pub(crate) use self::signals::signal_named;
+use super::error::Text;
 use super::image::HealthCheckConfig;
-
-/// The signals by which a node may be asked to end.
-const SIGNALS: [(&str, Signal); 5] = [
-    ("TERM", Signal::TERM),
-    ("INT", Signal::INT),
-    ("QUIT", Signal::QUIT),
-    ("HUP", Signal::HUP),
-    ("KILL", Signal::KILL),
-];
-
-/// Those that only images and services use.
-const MORE_SIGNALS: [(&str, Signal); 3] = [
-    ("USR1", Signal::USR1),
-    ("USR2", Signal::USR2),
-    ("WINCH", Signal::WINCH),
-];
 
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -193,16 +178,6 @@ impl Dependency {
             is_required: true,
             place,
         }
-    }
-}
-
-/// Returns the signal with a name such as `TERM` or `SIGTERM`, or with a number.
-pub(crate) fn signal_named(name: &Text) -> Result<Signal, ConfigError> {
-    let short = name.get_ref().trim_start_matches("SIG").to_owned();
-    let is_it = |it: &(&str, Signal)| it.0 == short || it.1.as_raw().to_string() == short;
-    match SIGNALS.into_iter().chain(MORE_SIGNALS).find(is_it) {
-        Some((_, signal)) => Ok(signal),
-        None => named("signal", &Spanned::new(name.span(), short), &SIGNALS),
     }
 }
 

@@ -50,6 +50,7 @@ impl Settings {
                 };
                 for template in View(None).templates(&folder) {
                     container.volumes.push(Volume {
+                        subpath: PathBuf::new(),
                         target: Path::new(TEMPLATES).join(template.file_name().unwrap_or_default()),
                         source: VolumeSource::Host(template),
                         is_read_only: true,

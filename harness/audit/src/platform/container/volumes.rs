@@ -178,7 +178,7 @@ impl Builder<'_> {
             };
 
             let mut source = self.mount_store(store)?;
-            let part = within(&volume.source, store.key.0).unwrap_or(Path::new(""));
+            let part = within(&volume.source, store.key.0).unwrap_or(&volume.subpath);
             if store.owner().is_some() && source.is_dir() {
                 container
                     .uppers
