@@ -3,7 +3,7 @@
 
 use std::io::{self, BufRead, Read};
 
-use flate2::bufread::MultiGzDecoder;
+use flate2::bufread::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
 use tribunal_histories::Value;
@@ -13,8 +13,6 @@ use super::request::{Placeholders, Template};
 use crate::config::placeholders::{is_of_operation, replace_placeholders};
 use crate::config::reply::Reply;
 use crate::config::tables::client::ClientTable;
-
-const HEADERS_MAX: usize = 100;
 
 /// The longest reply that is read.
 const REPLY_BYTES_MAX: u64 = 16 << 20;
@@ -76,6 +74,14 @@ impl Request {
             has_host,
             body,
         })
+    }
+
+    /// Asks for a reply without a content coding, unless the subject file names the codings.
+    pub(super) fn refuse_codings(&mut self) {
+        let is_given = |line: &str| line.to_lowercase().starts_with("accept-encoding:");
+        if !self.headers.lines().any(is_given) {
+            self.headers += "Accept-Encoding: identity\r\n";
+        }
     }
 
     pub(super) fn encode(&self, Target { host, path, .. }: &Target) -> Vec<u8> {
@@ -217,25 +223,35 @@ pub(super) fn receive(stream: &mut dyn BufRead, method: &str) -> io::Result<(Res
     ))
 }
 
+/// Undoes a coding. An unknown one is an error of the kind `Unsupported`.
 fn decode(body: Vec<u8>, coding: &str) -> io::Result<Vec<u8>> {
+    let decompress = |decoder: &mut dyn Read| {
+        let (mut decoder, mut plain) = (decoder.take(REPLY_BYTES_MAX), Vec::new());
+        let read = decoder.read_to_end(&mut plain);
+        read.map_err(|error| {
+            io::Error::other(format!("the reply is not valid {coding}: {error}"))
+        })?;
+        (decoder.limit() > 0).then_some(plain).ok_or_else(too_long)
+    };
+
     match coding {
         _ if body.is_empty() => Ok(body),
         "" | "identity" | "chunked" => Ok(body),
-        "gzip" | "x-gzip" => {
-            let (mut decoder, mut plain) = (
-                MultiGzDecoder::new(&*body).take(REPLY_BYTES_MAX),
-                Vec::new(),
-            );
-            let read = decoder.read_to_end(&mut plain);
-            read.map_err(|error| {
-                io::Error::other(format!("the reply is not valid gzip: {error}"))
-            })?;
-            (decoder.limit() > 0).then_some(plain).ok_or_else(too_long)
-        }
-        _ => Err(io::Error::other(format!(
-            "the reply is encoded with {coding}; only gzip is supported"
-        ))),
+        "gzip" | "x-gzip" => decompress(&mut MultiGzDecoder::new(&*body)),
+        "deflate" if has_zlib_header(&body) => decompress(&mut ZlibDecoder::new(&*body)),
+        // Some servers leave out the wrapper (RFC 9110, section 8.4.1.2).
+        "deflate" => decompress(&mut DeflateDecoder::new(&*body)),
+        _ => Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            format!("the reply is encoded with {coding}; only gzip and deflate are supported"),
+        )),
     }
+}
+
+/// Returns whether data begins with the method "deflate" and a valid check number (RFC 1950).
+fn has_zlib_header(data: &[u8]) -> bool {
+    data.first_chunk()
+        .is_some_and(|head| head[0] & 0x0f == 8 && u16::from_be_bytes(*head).is_multiple_of(31))
 }
 
 fn too_long() -> io::Error {
@@ -256,38 +272,67 @@ struct Head {
 impl Head {
     fn read(reader: &mut dyn BufRead) -> io::Result<Self> {
         let bytes = read_section(reader)?;
-        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut headers = vec![httparse::EMPTY_HEADER; bytes.split(|byte| *byte == b'\n').count()];
         let mut response = httparse::Response::new(&mut headers);
         let parsed = response.parse(&bytes);
         parsed.map_err(|error| io::Error::other(format!("the reply is not HTTP: {error}")))?;
 
-        let exact = |name: &str| {
-            let mut headers = response.headers.iter();
-            let found = headers.find(|header| header.name.eq_ignore_ascii_case(name));
-            String::from_utf8_lossy(found.map_or(&[], |header| header.value)).into_owned()
+        let lines = |name: &str| {
+            let found = response
+                .headers
+                .iter()
+                .filter(|header| header.name.eq_ignore_ascii_case(name));
+            Vec::from_iter(found.map(|header| String::from_utf8_lossy(header.value).into_owned()))
         };
-        let header = |name: &str| exact(name).to_lowercase();
+        // Several lines of a header mean the same as one list.
+        let header = |name: &str| lines(name).join(",").to_lowercase();
+        let is_chunked = header("transfer-encoding").contains("chunked");
         let codings = ["content-encoding", "transfer-encoding"]
             .map(header)
             .join(",");
         Ok(Self {
             codings: codings.split(',').map(|it| it.trim().to_owned()).collect(),
-            location: exact("location"),
+            location: lines("location").into_iter().next().unwrap_or_default(),
             status: response.code.ok_or(io::ErrorKind::InvalidData)?,
-            length: header("content-length").parse().ok(),
-            is_chunked: header("transfer-encoding").contains("chunked"),
+            length: if is_chunked {
+                None
+            } else {
+                content_length(&header("content-length"))?
+            },
+            is_chunked,
             stays_open: response.version == Some(1) && !header("connection").contains("close"),
         })
     }
 }
 
-/// Reads up to and including the next empty line.
+/// Reads `Content-Length`, which a proxy may have repeated: `4, 4`.
+fn content_length(header: &str) -> io::Result<Option<u64>> {
+    if header.is_empty() {
+        return Ok(None);
+    }
+
+    let mut lengths = header
+        .split(',')
+        .map(|length| length.trim().parse::<u64>().ok());
+    match lengths.next().flatten() {
+        Some(first) if lengths.all(|other| other == Some(first)) => Ok(Some(first)),
+        _ => Err(io::Error::other(format!(
+            "the reply has an invalid Content-Length: {header:.40}"
+        ))),
+    }
+}
+
+/// Reads up to and including the next empty line. A line that begins with white space is joined to the one before.
 fn read_section(reader: &mut dyn BufRead) -> io::Result<Vec<u8>> {
     let mut section = Vec::new();
     loop {
         let line = read_line(reader)?;
+        let is_empty = line.trim_ascii().is_empty();
+        if !is_empty && matches!(line[0], b' ' | b'\t') {
+            section.truncate(section.trim_ascii_end().len());
+        }
         section.extend_from_slice(&line);
-        if line.trim_ascii().is_empty() {
+        if is_empty {
             return Ok(section);
         }
     }

@@ -43,6 +43,7 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
             variables,
             connections: BTreeMap::new(),
             was_unframed: false,
+            refuses_codings: false,
             timeout: Some(TIMEOUT),
         };
         clients.push((node, client, String::new()));

@@ -59,6 +59,7 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
         variables,
         connections: BTreeMap::new(),
         was_unframed: false,
+        refuses_codings: false,
         timeout: None,
     };
 
@@ -78,6 +79,8 @@ struct Client<'a> {
     connections: BTreeMap<String, BufReader<TcpStream>>,
     /// True if the last reply ended with its connection.
     was_unframed: bool,
+    /// True once the server has chosen a coding that cannot be decoded, as it may without `Accept-Encoding`.
+    refuses_codings: bool,
     /// The time to wait for the server. Operations need no limit, because the audit has its own.
     timeout: Option<Duration>,
 }
@@ -155,8 +158,11 @@ impl Client<'_> {
             });
         }
 
-        let request =
+        let mut request =
             http::Request::new(client, template, &placeholders).map_err(Error::Definite)?;
+        if self.refuses_codings {
+            request.refuse_codings();
+        }
         let mut target = Target {
             host: address.split(',').next().unwrap_or_default().to_owned(),
             path: request.path.clone(),
@@ -211,7 +217,10 @@ impl Client<'_> {
             .get_mut()
             .write_all(request)
             .and_then(|()| receive(&mut stream));
-        let (reply, after) = received.map_err(|error| Error::Indeterminate(error.to_string()))?;
+        let (reply, after) = received.map_err(|error| {
+            self.refuses_codings |= error.kind() == io::ErrorKind::Unsupported;
+            Error::Indeterminate(error.to_string())
+        })?;
         if after == After::StaysOpen {
             self.connections.insert(address.to_owned(), stream);
         }

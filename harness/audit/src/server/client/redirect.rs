@@ -32,7 +32,7 @@ impl Target {
                 _ => &old[..=old.rfind('/')?],
             };
             return Some(Self {
-                path: format!("{base}{reference}"),
+                path: without_dots(&format!("{base}{reference}")),
                 ..self.clone()
             });
         };
@@ -53,9 +53,28 @@ impl Target {
             address: find(&format!("{name}:{port}"))
                 .or_else(|| Some(format!("{}:{port}", find(name)?)))?,
             host: host.to_owned(),
-            path: format!("/{}", path.strip_prefix('/').unwrap_or(path)),
+            path: without_dots(path),
         })
     }
+}
+
+/// Returns an absolute path with its `.` and `..` resolved (RFC 3986, section 5.2.4). The query stays as it is.
+fn without_dots(target: &str) -> String {
+    let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
+    let path = path.strip_prefix('/').unwrap_or(path);
+
+    let mut segments = Vec::new();
+    for segment in path.split('/') {
+        match segment {
+            "." => {}
+            ".." => segments.truncate(segments.len().saturating_sub(1)),
+            _ => segments.push(segment),
+        }
+    }
+    if matches!(path.rsplit('/').next(), Some("." | "..")) {
+        segments.push("");
+    }
+    format!("/{}{query}", segments.join("/"))
 }
 
 #[cfg(test)]
@@ -75,6 +94,8 @@ mod tests {
             ("http://local:7/", Some("proxy:8/")),
             ("/x:y", Some("own:1/x:y")),
             ("x", Some("own:1/a/x")),
+            ("../../x/./y?../z", Some("own:1/x/y?../z")),
+            ("//db/a/b/..", Some("node:80/a/")),
             ("http://local:9/", None),
             ("https://db/", None),
             ("http://db:80@other/", None),

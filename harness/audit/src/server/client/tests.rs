@@ -94,6 +94,7 @@ fn perform(file: &str, calls: &[&str], nodes: &[&Server]) -> String {
         .collect();
     let mut client = Client {
         was_unframed: false,
+        refuses_codings: false,
         tables: &parse(file).unwrap().tables,
         workload: "register",
         variables: &["port", &nodes[0].address, REDIRECTS, &listed.join(" ")].map(str::to_owned),
@@ -209,6 +210,63 @@ fn a_large_value_is_sent_and_read_from_gzip() {
             .1
             .starts_with("info")
     );
+}
+
+#[test]
+fn every_legal_form_of_a_reply_is_read() {
+    use flate2::Compression;
+    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+
+    let encoded = |encoder: &mut dyn Read| {
+        let mut bytes = Vec::new();
+        encoder.read_to_end(&mut bytes).unwrap();
+        bytes
+    };
+    let (plain, level) = (&b"17"[..], Compression::fast());
+    let gzip = encoded(&mut GzEncoder::new(plain, level));
+    let chunks = [
+        format!("{:x}\r\n", gzip.len()).as_bytes(),
+        &gzip,
+        b"\r\n0\r\n\r\n",
+    ]
+    .concat();
+    let outcome = |headers: &str, body: &[u8]| {
+        let head = format!("HTTP/1.1 200 OK\r\n{headers}\r\n\r\n");
+        exchange(HTTP, WRITE, [head.as_bytes(), body].concat()).1
+    };
+
+    for (headers, body) in [
+        (
+            "Content-Encoding: deflate",
+            encoded(&mut ZlibEncoder::new(plain, level)),
+        ),
+        (
+            "Content-Encoding: deflate",
+            encoded(&mut DeflateEncoder::new(plain, level)),
+        ),
+        (
+            "Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked",
+            chunks,
+        ),
+        ("Content-Length: 2, 2\r\nContent-Length: 2", b"170".to_vec()),
+        (
+            "Note: one\r\n\ttwo\r\nContent-Length:\r\n 2",
+            b"170".to_vec(),
+        ),
+    ] {
+        assert_eq!(outcome(headers, &body), "ok 17", "{headers}");
+    }
+    assert!(outcome("Content-Length: 1, 2", plain).starts_with("info"));
+}
+
+#[test]
+fn an_unknown_coding_is_refused_from_then_on() {
+    let server = Server::new("HTTP/1.1 200 OK\r\nContent-Encoding: br\r\n\r\n?");
+    perform(HTTP, &[READ, READ], &[&server]);
+
+    let requests = server.requests().into_iter();
+    let refuses = Vec::from_iter(requests.map(|it| it.contains("Accept-Encoding: identity")));
+    assert_eq!(refuses, [false, true]);
 }
 
 #[test]
