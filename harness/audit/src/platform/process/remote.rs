@@ -7,14 +7,15 @@
 //! ```text
 //! cd RUN/n1
 //! exec 3<&0
-//! setsid env TRIBUNAL_MARK=$$ redis-server --port 7001 </dev/null 3<&- &
-//! node=$!
-//! echo $node $$ >RUN/n1.pid
-//! setsid sh -c "cat <&3; signal_node 9 $node $$" &
-//! wait $node
+//! setsid sh -c '
+//!     echo $$ $1 >RUN/n1.pid
+//!     setsid sh -c "{ cat <&3; signal_node 9 $$ $1; } &"
+//!     exec env TRIBUNAL_MARK=$1 redis-server --port 7001 3<&-
+//! ' node $$ </dev/null
 //! ```
 //! `cat` exits when that standard input closes: the audit ended, was killed, or lost its connection. So no process
-//! outlives the audit. `remote.sh` defines `signal_node`.
+//! outlives the audit. `remote.sh` defines `signal_node`. The node runs in the foreground, because a shell starts
+//! background commands with SIGINT and SIGQUIT ignored.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -102,18 +103,20 @@ pub(crate) fn script(
     words.extend_from_slice(command);
 
     let (command, folder, pid) = (shell_words::join(words), word(folder), word(pid));
-    let guard = format!("{FUNCTIONS}cat <&3 >/dev/null; signal_node 9 $1 $2");
-    let guard = shell_words::quote(&guard);
+    let guard = format!("{FUNCTIONS}{{ cat <&3; signal_node 9 $1 $2; }} >/dev/null 2>&1 &");
+    let node = format!(
+        "echo $$ $1 >{pid}
+setsid sh -c {} guard $$ $1
+exec env TRIBUNAL_MARK=$1 {command} 3<&-",
+        shell_words::quote(&guard)
+    );
+    let node = shell_words::quote(&node);
     format!(
         "{FUNCTIONS}mkdir -p {folder} && cd {folder} || exit 1
 # What was killed a moment ago may not have gone yet.
 while [ -n \"$(node_processes $(cat {pid} 2>/dev/null))\" ]; do sleep 0.05; done
 exec 3<&0
-setsid env TRIBUNAL_MARK=$$ {command} </dev/null 3<&- &
-program=$!
-echo $program $$ >{pid}
-setsid sh -c {guard} guard $program $$ >/dev/null 2>&1 &
-wait $program
+setsid sh -c {node} node $$ </dev/null
 exit $?"
     )
 }
@@ -198,6 +201,29 @@ mod tests {
             assert!(began.elapsed() < TIMEOUT, "it goes on");
         }
         shell.wait().unwrap();
+    }
+
+    #[needs(shell)]
+    #[test]
+    fn a_program_ignores_the_same_signals_as_its_shell() {
+        let folder = tempfile::tempdir().unwrap();
+        let command = ["grep", "SigIgn", "/proc/self/status"].map(str::to_owned);
+        let mut shell = host().shell().stdout(Stdio::piped()).spawn().unwrap();
+        let script = script(
+            &command,
+            &BTreeMap::new(),
+            folder.path(),
+            &folder.path().join("pid"),
+        );
+        tell(&mut shell, &script).unwrap();
+
+        // The program is killed as soon as this is closed.
+        let _stdin = shell.stdin.take();
+        let ignored = shell.wait_with_output().unwrap().stdout;
+        assert_eq!(
+            String::from_utf8_lossy(&ignored),
+            host().run(&command.join(" ")).unwrap()
+        );
     }
 
     #[needs(shell)]
