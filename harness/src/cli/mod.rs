@@ -15,6 +15,7 @@ mod completions;
 mod convert;
 mod corpus;
 mod doctor;
+mod errors;
 mod explore;
 #[cfg(test)]
 mod flag_reference;
@@ -47,7 +48,6 @@ mod values;
 mod world;
 
 use std::ffi::OsString;
-use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -148,10 +148,12 @@ pub fn main() -> ExitCode {
 /// Runs a command line, which begins with the name of the program.
 pub(crate) fn main_with(arguments: Vec<OsString>) -> Exit {
     panics::report();
-    run(arguments).unwrap_or_else(|error| failed(&error))
+    let mut format = errors::requested_format(&arguments);
+    run(arguments, &mut format).unwrap_or_else(|error| errors::report(&error, format))
 }
 
-fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
+/// Runs a command. Sets the `format` of errors once the arguments and the profile have been read.
+fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<Exit> {
     // An audit starts many clients, which need neither the parser nor the user's profile.
     #[cfg(target_os = "linux")]
     if std::env::args_os()
@@ -177,6 +179,7 @@ fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
     }
 
     let (cli, resolved) = parse(arguments)?;
+    *format = errors::resolved_format(&resolved);
     cli.color.write_global();
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
@@ -232,35 +235,6 @@ fn parse(arguments: Vec<OsString>) -> anyhow::Result<(Cli, Resolved)> {
 
     let cli = Cli::from_arg_matches(&matches)?;
     Ok((cli, Resolved::of(&parser, &matches, &profile)))
-}
-
-/// Prints an error, and returns its exit code.
-fn failed(error: &anyhow::Error) -> Exit {
-    if let Some(arguments) = error.downcast_ref::<clap::Error>() {
-        // There is nowhere to report that standard error is closed.
-        let _ = arguments.print();
-        return if arguments.use_stderr() {
-            Exit::Usage
-        } else {
-            Exit::Valid
-        };
-    }
-
-    let io = error.downcast_ref::<io::Error>();
-    if io.is_some_and(|io| io.kind() == io::ErrorKind::BrokenPipe) {
-        // The reader has closed the output, as in `tribunal list bugs | head`.
-        return Exit::Valid;
-    }
-
-    tribunal_report::progress::note(&format!("error: {error:#}"));
-    match error.downcast_ref::<Failure>() {
-        Some(failure) => failure.exit,
-        None if io.is_some() => Exit::Io,
-        None => {
-            panics::ask_for_report(&format!("{error:#}"));
-            Exit::Internal
-        }
-    }
 }
 
 #[cfg(test)]
