@@ -59,6 +59,16 @@ def test_keyword_arguments_become_flags(tribunal: Tribunal) -> None:
     assert "2 seeds" in result.report
 
 
+def test_a_list_may_have_one_seed_and_a_command_its_own_folder(tmp_path: Path) -> None:
+    subject = write_subject(tmp_path, "sleep 1000")
+    flags = {"seeds": [4], "faults": "none", "time_limit": 1, "real_time": True, "out_dir": tmp_path / "own"}
+
+    result = Tribunal(tmp_path / "usual").audit(subject, **flags)
+    result.assert_valid()
+    assert result.page.is_relative_to((tmp_path / "own").resolve())
+    assert "seed 4" in result.report
+
+
 def write_subject(folder: Path, script: str) -> Path:
     """Describes a node that runs a script, and a client that reads nil."""
     (folder / "client.sh").write_text("""while read -r line; do echo '{"type": "ok", "value": null}'; done""")

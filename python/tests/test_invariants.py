@@ -22,6 +22,7 @@ HISTORY = """\
         ("assert write.ok", {"valid": False, "why": "`assert write.ok` failed"}),
         ("return write.precedes(read)", {"valid": False, "why": "the invariant returned False"}),
         ("raise Violation('no', write, read)", {"valid": False, "why": "no", "lines": [2, 6]}),
+        ("import pytest; pytest.fail('no')", {"valid": False, "why": "no"}),
         ("return 'a reason'", None),
         ("read.result['typo']", None),
     ],

@@ -10,7 +10,7 @@ import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, cast
 
 Verdict: TypeAlias = Literal["valid", "invalid", "unknown", "nondeterministic"]
 
@@ -62,7 +62,7 @@ class Tribunal:
 
     Keyword arguments become flags: `time_limit=10` is `--time-limit=10`, `real_time=True` is `--real-time`,
     `faults=["kill", "pause"]` is `--faults=kill,pause`, `seeds=range(5)` is `--seeds=0..5`, and `set={"a": 1}` is
-    `--set=a=1`. `None` and `False` leave a flag out.
+    `--set=a=1`. `None` and `False` leave a flag out. `out_dir=` chooses another folder for one command.
     """
 
     def __init__(self, out_dir: _Path = "target/tribunal") -> None:
@@ -89,11 +89,12 @@ class Tribunal:
 
     def _run(self, command: list[str], flags: Mapping[str, object], operands: list[str], stdin: str = "") -> Result:
         __tracebackhide__ = True
-        flags = dict(out_dir=self.out_dir, **flags)
+        out_dir = Path(cast("_Path", flags.get("out_dir") or self.out_dir))
+        flags = {**flags, "out_dir": out_dir}
         words = [word for name, value in flags.items() for word in _flag(name, value)]
         # `python3` in a subject file is then this interpreter, even if its environment is not activated.
         path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)])
-        latest = self.out_dir / "latest"
+        latest = out_dir / "latest"
         previous = latest.resolve()
         environment = {**os.environ, "PATH": path, "NO_COLOR": "1"}
         ended = _run_guarded([str(find_binary()), *command, *words, "--", *operands], stdin, environment)
@@ -148,7 +149,9 @@ def _flag(name: str, value: object) -> list[str]:
     if isinstance(value, Mapping):
         return [f"{flag}={key}={item}" for key, item in value.items()]
     if isinstance(value, list | tuple):
-        return [f"{flag}={','.join(map(str, value))}"]
+        # Without a comma, `--seeds` expects a range.
+        end = "," if name == "seeds" and len(value) == 1 else ""
+        return [f"{flag}={','.join(map(str, value))}{end}"]
     return [f"{flag}={value}"]
 
 

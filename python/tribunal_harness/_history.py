@@ -1,6 +1,7 @@
 """The history that an invariant gets, and its verdict."""
 
 import json
+import sys
 import traceback
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -61,6 +62,12 @@ def read_history(lines: Iterable[str]) -> list[Operation]:
     return history
 
 
+def _pytest_failures() -> tuple[type[BaseException], ...]:
+    """Returns the exception of `pytest.fail` and `pytest.raises`, if the invariant can have used them."""
+    pytest = sys.modules.get("pytest")
+    return () if pytest is None else (pytest.fail.Exception,)
+
+
 def judge(invariant: Callable[[list[Operation]], object], history: list[Operation]) -> dict[str, object]:
     """Returns the reply of a checker. Any exception but a failed assertion is a mistake in the invariant."""
     try:
@@ -70,6 +77,8 @@ def judge(invariant: Callable[[list[Operation]], object], history: list[Operatio
     except AssertionError as error:
         statement = traceback.extract_tb(error.__traceback__)[-1].line
         return {"valid": False, "why": str(error) or f"`{statement}` failed"}
+    except _pytest_failures() as error:
+        return {"valid": False, "why": str(error) or "the invariant called `pytest.fail`"}
 
     if returned is False:
         return {"valid": False, "why": "the invariant returned False"}
