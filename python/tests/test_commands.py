@@ -66,7 +66,7 @@ def test_a_list_may_have_one_seed_and_a_command_its_own_folder(tmp_path: Path) -
     result = Tribunal(tmp_path / "usual").audit(subject, **flags)
     result.assert_valid()
     assert result.page.is_relative_to((tmp_path / "own").resolve())
-    assert "seed 4" in result.report
+    assert "1 seed" in result.report
 
 
 def write_subject(folder: Path, script: str) -> Path:
