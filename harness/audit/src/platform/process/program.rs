@@ -66,41 +66,7 @@ impl ProgramStart {
             .map_err(|error| cannot_start("sh", &error))?;
 
         let program = &self.command[0];
-        let spawn = || {
-            let log = File::options().create(true).append(true).open(&self.log)?;
-            let (stdin, stdout) = match listener {
-                Some(_) => (Stdio::piped(), Stdio::piped()),
-                None => (Stdio::null(), log.try_clone()?.into()),
-            };
-            let mut command = match &self.remote {
-                Some(remote) => remote.shell(),
-                None => {
-                    let mut command = Command::new(program);
-                    if self.inside.root.is_some() {
-                        command.env_clear();
-                    }
-                    command
-                        .args(&self.command[1..])
-                        .envs(&self.environment)
-                        .stdin(stdin);
-                    command
-                }
-            };
-            command
-                .stdout(stdout)
-                .stderr(log)
-                // Ctrl-C must reach only us, and we then end the programs.
-                .process_group(0);
-            self.place(&mut command)?;
-            let name = self.inside.identity.host_name.as_deref();
-            NetworkHost::enter(self.host.as_deref(), || {
-                if let (Some(_), Some(name)) = (&self.host, name) {
-                    netns::set_host_name(name)?;
-                }
-                command.spawn()
-            })
-        };
-        let child: io::Result<Child> = spawn();
+        let child = self.start_child(listener.is_some());
         let mut child = child.map_err(|error| match (&self.inside.root, error.kind()) {
             (Some(_), io::ErrorKind::NotFound) => {
                 format!(
@@ -143,6 +109,43 @@ impl ProgramStart {
                 .map_err(|error| cannot_start("sh", &error))?;
         }
         Ok(program)
+    }
+
+    fn start_child(&self, has_pipes: bool) -> io::Result<Child> {
+        let log = File::options().create(true).append(true).open(&self.log)?;
+        let (stdin, stdout) = if has_pipes {
+            (Stdio::piped(), Stdio::piped())
+        } else {
+            (Stdio::null(), log.try_clone()?.into())
+        };
+        let mut command = match &self.remote {
+            Some(remote) => remote.shell(),
+            None => {
+                let mut command = Command::new(&self.command[0]);
+                if self.inside.root.is_some() {
+                    command.env_clear();
+                }
+                command
+                    .args(&self.command[1..])
+                    .envs(&self.environment)
+                    .stdin(stdin);
+                command
+            }
+        };
+        command
+            .stdout(stdout)
+            .stderr(log)
+            // Ctrl-C must reach only us, and we then end the programs.
+            .process_group(0);
+        self.place(&mut command)?;
+
+        let name = self.inside.identity.host_name.as_deref();
+        NetworkHost::enter(self.host.as_deref(), || {
+            if let (Some(_), Some(name)) = (&self.host, name) {
+                netns::set_host_name(name)?;
+            }
+            command.spawn()
+        })
     }
 
     /// Makes a command start in its folder, so that its owner can be found.
