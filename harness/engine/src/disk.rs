@@ -78,10 +78,11 @@ pub enum Change {
     },
     /// Names change atomically: one for a creation or a removal, and two for a rename.
     Names(Vec<Entry>),
-    /// An extended attribute is set or removed.
+    /// An extended attribute is set to `count` bytes, or removed.
     Attribute {
         file: FileId,
         name: OsString,
+        count: u64,
         before: Option<Vec<u8>>,
     },
 }
@@ -344,9 +345,9 @@ impl Unsynced {
 
         for pending in pending[failure.reached..].iter().rev() {
             match &pending.change {
-                Change::Attribute { file, name, before } => {
-                    files.set_attribute(*file, name, before.as_deref())?
-                }
+                Change::Attribute {
+                    file, name, before, ..
+                } => files.set_attribute(*file, name, before.as_deref())?,
                 change => files.restore(change.entries())?,
             }
         }

@@ -59,10 +59,11 @@ pub enum DiskCall<'a> {
         paths: &'a [PathBuf],
         removes: bool,
     },
-    /// An extended attribute of a file or folder is set or removed.
+    /// An extended attribute of a file or folder is set to `count` bytes, or removed.
     Attribute {
         file: &'a Path,
         name: &'a OsStr,
+        count: u64,
     },
     /// The file is mapped so that changes of memory change it, now or after an `mprotect`.
     Map {

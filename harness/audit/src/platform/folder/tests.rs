@@ -101,6 +101,19 @@ fn a_power_failure_restores_names_and_content() {
 }
 
 #[test]
+fn a_disk_that_has_missed_changes_says_so_after_the_test_begins() {
+    let place = tempfile::tempdir().unwrap();
+    let mut disk = disk_in(place.path());
+    disk.miss_changes("refused");
+    disk.obey(&serde_json::to_string(&DiskOrder::Begin).unwrap())
+        .unwrap();
+
+    let why = "refused".to_owned();
+    let omissions = Vec::from_iter(disk.report.evidence.omissions);
+    assert_eq!(omissions, [Omission::ChangeNotTracked { why }]);
+}
+
+#[test]
 fn a_power_failure_spares_what_another_host_has_built_on() {
     for (commands, left) in [
         (

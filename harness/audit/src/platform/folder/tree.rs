@@ -5,16 +5,20 @@ use std::ffi::{OsStr, OsString};
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{SeekFrom, XattrFlags, getxattr, removexattr, seek, setxattr};
+use rustix::fs::{SeekFrom, XattrFlags, getxattr, listxattr, removexattr, seek, setxattr};
 use rustix::io::Errno;
 use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Files};
 use tribunal_virtual_time::nodes::Loss;
 
 /// A number of bytes that is cheap to read.
 pub(super) const CHUNK: u64 = 16 * BLOCK;
+
+/// The longest value of an extended attribute in Linux, and the longest list of their names.
+const ATTRIBUTE_BYTES_MAX: usize = 1 << 16;
 
 /// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
 #[derive(Debug, Default)]
@@ -83,7 +87,9 @@ impl Tree {
                 Change::Write { file, count, .. } if *is_torn => {
                     (Loss::PartOfWrite, *count, self.path(*file))
                 }
-                Change::Write { file, count, .. } => (Loss::Write, *count, self.path(*file)),
+                Change::Write { file, count, .. } | Change::Attribute { file, count, .. } => {
+                    (Loss::Write, *count, self.path(*file))
+                }
                 Change::Names(entries) => {
                     // Only the last name of a rename matters.
                     let Some(entry) = entries.last() else {
@@ -91,7 +97,6 @@ impl Tree {
                     };
                     (Loss::Name, 0, self.path(entry.folder).join(&entry.name))
                 }
-                Change::Attribute { file, .. } => (Loss::Write, 0, self.path(*file)),
                 Change::Resize { .. } => continue,
             };
 
@@ -197,13 +202,27 @@ impl Files for Tree {
 
 /// Returns the value of an extended attribute, if the file has it.
 pub(super) fn attribute(file: &Path, name: &OsStr) -> Result<Option<Vec<u8>>, Errno> {
-    let length = match getxattr(file, name, &mut [0_u8; 0][..]) {
-        Err(Errno::NODATA) => return Ok(None),
-        length => length?,
-    };
-    let mut value = vec![0; length];
-    getxattr(file, name, &mut value[..])?;
-    Ok(Some(value))
+    let mut value = vec![0; ATTRIBUTE_BYTES_MAX];
+    match getxattr(file, name, &mut value[..]) {
+        Ok(length) => Ok(Some(value[..length].to_vec())),
+        Err(Errno::NODATA) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Gives a folder the extended attributes that users have set on another.
+pub(super) fn copy_attributes(from: &Path, to: &Path) -> io::Result<()> {
+    let mut names = vec![0; ATTRIBUTE_BYTES_MAX];
+    // The file system may have no attributes.
+    let length = listxattr(from, &mut names[..]).unwrap_or(0);
+    let names = names[..length].split(|byte| *byte == 0);
+    for name in names.filter(|name| name.starts_with(b"user.")) {
+        let name = OsStr::from_bytes(name);
+        if let Some(value) = attribute(from, name)? {
+            setxattr(to, name, &value, XattrFlags::empty())?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns up to `count` bytes of a file, from an offset on.

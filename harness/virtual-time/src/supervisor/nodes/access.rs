@@ -50,8 +50,11 @@ pub(crate) enum Action {
         from: Option<PathBuf>,
         removes: bool,
     },
-    /// Sets or removes the extended attribute with this name.
-    Attribute(OsString),
+    /// Sets an extended attribute to `count` bytes, or removes it.
+    Attribute {
+        name: OsString,
+        count: u64,
+    },
     Map,
     Sync,
     SyncData,
@@ -126,8 +129,16 @@ fn synced_memory(call: &Call, address: u64, length: u64) -> Option<(PathBuf, Act
 /// Returns what a call does to an extended attribute. Only those of users hold data; the others are like modes.
 fn attribute(call: &Call) -> Option<Action> {
     let name = call.pointer(call.arguments[1]).read_string().ok()?;
-    name.starts_with(b"user.")
-        .then(|| Action::Attribute(OsString::from_vec(name)))
+    let count = match (call.canonical, call.arguments) {
+        (libc::SYS_setxattr | libc::SYS_lsetxattr | libc::SYS_fsetxattr, [.., count, _, _]) => {
+            count
+        }
+        _ => 0,
+    };
+    name.starts_with(b"user.").then(|| Action::Attribute {
+        name: OsString::from_vec(name),
+        count,
+    })
 }
 
 /// Returns the descriptor that a call changes or syncs, and what it does.

@@ -95,7 +95,7 @@ impl Nodes {
             Action::Write { .. } => "writing",
             Action::Resize(_) | Action::Allocate { .. } => "resizing",
             Action::Names { verb, .. } => verb,
-            Action::Attribute(_) => "changing an attribute of",
+            Action::Attribute { .. } => "changing an attribute of",
             Action::Map => return None,
             Action::Sync
             | Action::SyncData
@@ -331,9 +331,8 @@ impl Supervisor {
         };
         let mut bytes = name(&access.name);
         let (kind, length) = match &access.action {
-            Action::Write { count, .. } => (Kind::Write, *count),
+            Action::Write { count, .. } | Action::Attribute { count, .. } => (Kind::Write, *count),
             Action::Resize(end) | Action::Allocate { end, .. } => (Kind::Resize, *end),
-            Action::Attribute(_) => (Kind::Write, 0),
             Action::Sync
             | Action::SyncData
             | Action::SyncRange(_)
@@ -399,7 +398,7 @@ fn change_of<'a>(
         Action::Allocate { end, .. } => DiskCall::Reserve { file, end },
         Action::Names { removes, .. } => DiskCall::Names { paths, removes },
         Action::Map => DiskCall::Map { file },
-        Action::Attribute(ref name) => DiskCall::Attribute { file, name },
+        Action::Attribute { ref name, count } => DiskCall::Attribute { file, name, count },
         Action::Sync
         | Action::SyncData
         | Action::SyncRange(_)

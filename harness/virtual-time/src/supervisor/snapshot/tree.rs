@@ -83,7 +83,7 @@ fn lists_newest_first(root: &Path) -> io::Result<bool> {
 }
 
 fn attributes(path: &Path) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>> {
-    let mut names = [0; 1024];
+    let mut names = vec![0; 64 << 10];
     let length = llistxattr(path, &mut names[..]).unwrap_or(0);
     let names = names[..length]
         .split(|byte| *byte == 0)
