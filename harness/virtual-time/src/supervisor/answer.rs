@@ -9,6 +9,7 @@ use super::nodes::Intercept;
 use super::signals::SignalSets;
 use super::system::Until;
 use super::{After, Awaited, Stopped, Supervisor, Turn, Wait};
+use crate::abi::signal_bit;
 use crate::arch::injected::READING;
 use crate::arch::{NO_CALL, Registers};
 use crate::calls::table::{self, Row};
@@ -164,7 +165,10 @@ impl Supervisor {
             self.add_checksum(&call);
         }
         // A signal that arrived before the thread began to wait would be lost, so it ends the call at once.
-        let is_interrupted = wait.what != Awaited::Child && self.has_signal(call.thread);
+        // A wait for a child learns of SIGCHLD by itself.
+        let is_interrupted = self.has_signal(call.thread)
+            && (wait.what != Awaited::Child
+                || self.deliverable_signals(call.thread) & !signal_bit(libc::SIGCHLD) != 0);
         let Some(thread) = self.threads.get_mut(&call.thread) else {
             return;
         };

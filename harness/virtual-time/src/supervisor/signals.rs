@@ -137,6 +137,11 @@ impl Supervisor {
     }
 
     pub(crate) fn takes_signal(&self, id: i32) -> bool {
+        self.deliverable_signals(id) != 0
+    }
+
+    /// Returns the pending signals that a thread would take, one bit each.
+    pub(super) fn deliverable_signals(&self, id: i32) -> u64 {
         let thread = self.threads.get(&id);
         let mut blocked = match thread.and_then(|thread| thread.temporary_mask) {
             Some((mask, _)) => mask,
@@ -151,7 +156,7 @@ impl Supervisor {
                 | signal_bit(libc::SIGCONT);
             blocked |= sets.ignored | harmless & !sets.handled;
         }
-        pending(id) & !blocked != 0
+        pending(id) & !blocked
     }
 
     /// Returns the signals that the kernel keeps for a thread or its process, one bit each.

@@ -53,6 +53,21 @@ static void stops_are_reported_once(void) {
     kill(child, SIGKILL);
 }
 
+static void a_signal_ends_a_wait_for_a_child_that_has_just_stopped(void) {
+    int status, ends[2], child, parent = (pipe(ends), fork());
+    if (parent == 0) {
+        if ((child = fork()) == 0) pause();
+        write(ends[1], &child, sizeof child);
+        _exit(wait(NULL));
+    }
+    assert(read(ends[0], &child, sizeof child) > 0);
+    usleep(1000);
+    // This wakes the parent, which is paused, and so has not looked at its children again when the signal arrives.
+    kill(parent, SIGSTOP), kill(child, SIGSTOP), kill(parent, SIGTERM), kill(parent, SIGCONT);
+    assert(waitpid(parent, &status, 0) == parent && WTERMSIG(status) == SIGTERM);
+    kill(child, SIGKILL);
+}
+
 static void count_fault(int number) { faults++; }
 
 static void rdtsc_keeps_handler_and_mask(void) {
@@ -80,6 +95,7 @@ static void creat_modifies(const char *path) {
 int main(int argc, char **argv) {
     mutexes_inherit_priority();
     stops_are_reported_once();
+    a_signal_ends_a_wait_for_a_child_that_has_just_stopped();
     rdtsc_keeps_handler_and_mask();
     creat_modifies(argv[1]);
     assert(syscall(SYS_gettimeofday, NULL, NULL) == 0);
