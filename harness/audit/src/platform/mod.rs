@@ -8,6 +8,7 @@
 //! | `disk`, `folder` | disks that lose unsynced changes, slow down, fill up or fail |
 //! | `image`, `container` | unpacks images, and builds a node's root folder from one |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
+//! | `signals` | names the fatal signals |
 //! | `hosts` | places nodes and clients on the hosts of a world |
 
 #![expect(
@@ -25,3 +26,4 @@ pub(crate) mod network;
 pub(crate) mod pinned;
 pub(crate) mod process;
 pub(crate) mod quiescence;
+pub(crate) mod signals;

@@ -1,28 +1,45 @@
 //! What is left of a run when its programs have ended. The judge needs nothing else.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::guide::Feedback;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::Driven;
-use tribunal_histories::EventRecord;
+use tribunal_histories::{EventRecord, NodeId};
 
 use super::assertions::Received;
 use super::cluster::Cluster;
-use super::failure::Crash;
+use super::crash::EarlierCrash;
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::Technique;
 use super::plugins::checker::Wait;
+use super::violations::{Phase, Violation, Violations};
 use crate::config::topology::Addresses;
 use crate::ending::ending;
 use crate::events::JudgedEvents;
 
+/// How the processes of a node have ended in a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct NodeEnds {
+    /// The exits, stops and kills at which its status was examined. The final shutdown is one.
+    pub(super) examined: u64,
+    /// The faults `stop` after which it exited in time.
+    pub(super) graceful_stops: u64,
+    /// 1 if it was started as its new version.
+    pub(super) upgrades: u64,
+}
+
 /// A run whose programs have ended, and that was not judged yet.
+///
+/// A replay runs the recorded release in its world if that is still installed, and this one judges the result. So a new
+/// field needs a default.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(bound(deserialize = "'de: 'static"))]
 pub struct EndedRun {
@@ -33,8 +50,17 @@ pub struct EndedRun {
     pub(super) took_us: u64,
     /// Whether the run was completed, or why not.
     pub(super) ending: Verdict,
-    /// The first node that exited unexpectedly, if any did.
-    pub(super) crashed: Option<Crash>,
+    /// True if a crash or a protocol event has ended the workload early. The final operations have still run.
+    #[serde(default)]
+    pub(super) was_shortened: bool,
+    /// What went wrong while the programs ran. The judge adds what the history and the output show.
+    #[serde(default)]
+    pub(super) violations: Violations,
+    /// The ends of each node. Empty if an earlier release has made the run.
+    #[serde(default)]
+    pub(super) ends: Vec<NodeEnds>,
+    #[serde(default, skip_serializing, rename = "crashed")]
+    earlier_crash: Option<EarlierCrash>,
     pub(super) hang: Option<Hang>,
     /// The completed waits for checkers that must hold eventually, by their names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -52,12 +78,28 @@ pub struct EndedRun {
     pub(super) feedback: Option<Feedback>,
     /// The messages of the programs' SDKs.
     pub(super) received: Received,
-    /// The name of the violation, if the `ending` is an assertion or a test command that has failed.
-    pub(super) violated: Option<String>,
     pub(super) evidence: Evidence,
 }
 
 impl EndedRun {
+    /// Fills in the violations if an earlier release has made the run.
+    pub(super) fn convert_earlier_format(&mut self) {
+        if !self.ends.is_empty() {
+            return;
+        }
+
+        if let Some(crash) = self.earlier_crash.take() {
+            self.violations
+                .add(Phase::Run, Violation::Crash(crash.into()));
+            self.was_shortened = true;
+        }
+        if let Some(message) = self.ending.checker.strip_prefix(VIOLATED) {
+            let (message, verdict) = (message.to_owned(), self.ending.clone());
+            self.violations
+                .add(Phase::Run, Violation::Assertion { message, verdict });
+        }
+    }
+
     pub(super) fn new(cluster: Cluster, mut driven: Driven) -> Self {
         // Overlapping faults are short on purpose.
         if cluster.plan.has_overlap(cluster.seed) {
@@ -65,6 +107,12 @@ impl EndedRun {
                 fault.too_short = 0;
             }
         }
+
+        let ends = NodeId::all(cluster.nodes.len());
+        let ends = ends.map(|node| cluster.ends_of(node)).collect();
+        // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
+        let mut evidence = cluster.evidence;
+        evidence.omissions.extend(cluster.stops.timeouts);
 
         let mut feedback = cluster.steering.feedback;
         if !cluster.plan.search.uses(Technique::Feedback) {
@@ -79,14 +127,16 @@ impl EndedRun {
             healed_after: driven.healed_after,
             took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
-            crashed: cluster.first_crash,
+            was_shortened: cluster.is_over.load(Ordering::Relaxed),
+            violations: cluster.violations,
+            ends,
+            earlier_crash: None,
             hang: cluster.hang,
             waits: cluster.waits,
             had_disk_errors: cluster.damages.had_errors,
             feedback: cluster.triggers.map(|_| feedback),
             received: cluster.channels.received,
-            violated: cluster.violated,
-            evidence: cluster.evidence,
+            evidence,
             bypass,
             traffic: cluster.network.traffic().into(),
             faults: driven.faults,

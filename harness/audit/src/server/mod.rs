@@ -9,6 +9,7 @@
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
+//! | `violations`, `crash` | the record of everything that went wrong in a run |
 //! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
 
 #![expect(
@@ -22,6 +23,7 @@ mod cluster;
 mod codec;
 mod command;
 mod controls;
+mod crash;
 mod earlier_faults;
 mod ended_run;
 mod failure;
@@ -34,6 +36,7 @@ mod recovery;
 mod run;
 pub mod self_test;
 mod subject;
+mod violations;
 
 use tribunal_report::exit::Failure;
 

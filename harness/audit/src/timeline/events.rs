@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::events::{self, Event, Kind, Timeline};
+use tribunal_engine::evidence::{Evidence, Omission};
 use tribunal_engine::fault_spans::fault_spans;
-use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
-use tribunal_engine::subject::Affinity;
+use tribunal_engine::subject::{Affinity, Observed};
 use tribunal_histories::{History, Operation, Outcome, Process};
 use tribunal_report::explain::{asked, shortened, whole};
 use tribunal_virtual_time::hosts::{Host, NOWHERE};
@@ -16,6 +16,7 @@ use super::describe::Decoder;
 use super::heartbeats::{self, Sent};
 use crate::output::without_colours;
 use crate::platform::hosts::node_on;
+use crate::platform::signals::{SHELL_OFFSET, fatal_name};
 
 /// A message that takes longer than this is delayed. Ten times as much as without faults.
 const PROMPT_NS: i64 = 5_000_000;
@@ -45,9 +46,10 @@ struct Builder {
 pub(super) fn timeline(
     names: Vec<String>,
     affinity: Option<Affinity>,
-    run: &Outcomes,
+    observed: &Observed,
     journal: &[Entry],
 ) -> Timeline {
+    let run = &observed.outcomes;
     let mut builder = Builder {
         timeline: Timeline {
             nodes: names.len(),
@@ -61,6 +63,7 @@ pub(super) fn timeline(
         changed: BTreeMap::new(),
     };
     builder.add_history(&run.history);
+    builder.add_stop_timeouts(&observed.evidence);
     let end_ns = 1_000 * run.simulated_us as i64;
     joined(journal)
         .iter()
@@ -140,7 +143,28 @@ impl Builder {
         }
     }
 
-    /// Adds an entry of the journal. Nodes that end after `end_ns` were stopped.
+    /// Adds the kills that have ended graceful stops.
+    fn add_stop_timeouts(&mut self, evidence: &Evidence) {
+        for omission in &evidence.omissions {
+            if let Omission::StopTimedOut {
+                node,
+                timeout_ms,
+                at_us,
+            } = omission
+            {
+                let lane = self.timeline.lanes.iter().position(|name| name == node);
+                self.add(Event {
+                    at_ns: 1_000 * *at_us as i64,
+                    kind: Kind::Exit,
+                    lane,
+                    text: format!("is killed, because it is still running {timeout_ms} ms after its stop signal"),
+                    ..Event::default()
+                });
+            }
+        }
+    }
+
+    /// Adds an entry of the journal. Nodes that end after `end_ns` were stopped, and are shown only if they crashed.
     fn add_entry(&mut self, entry: &Entry, end_ns: i64) {
         use journal::Kind as Of;
 
@@ -158,9 +182,8 @@ impl Builder {
                     .clients
                     .extend(name.map(|number| (entry.by.1, number.to_owned())));
             }
-            Of::Exit | Of::Signal if entry.at_ns >= end_ns || node_on(entry.by.0).is_none() => {
-                return;
-            }
+            Of::Exit | Of::Signal if node_on(entry.by.0).is_none() => return,
+            Of::Exit | Of::Signal if entry.at_ns >= end_ns && !is_crash(entry) => return,
             Of::Signal if entry.length == SIGKILL => return,
             Of::Signal => (Kind::Exit, format!("dies of signal {}", entry.length)),
             Of::Exit => (Kind::Exit, format!("exits with code {}", entry.length)),
@@ -295,6 +318,16 @@ impl Builder {
     }
 }
 
+/// Returns whether the end of a process in the journal is by a fatal signal.
+fn is_crash(end: &Entry) -> bool {
+    let offset = if end.kind == journal::Kind::Exit {
+        SHELL_OFFSET
+    } else {
+        0
+    };
+    fatal_name(end.length as i32 - offset).is_some()
+}
+
 /// Joins the pieces of messages that were written one after another, as by a serializer without a buffer.
 fn joined(journal: &[Entry]) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
@@ -418,7 +451,7 @@ fn join_clients_to_nodes(timeline: &mut Timeline, history: &History, affinity: O
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::judge::{history_of, holds};
+    use tribunal_engine::judge::{Outcomes, history_of, holds};
     use tribunal_histories::{EventRecord, Kind as Of, Value};
 
     use super::*;
@@ -483,6 +516,7 @@ mod tests {
             entry(journal::Kind::Message, 40, second, client, "OK 3"),
         ];
         let run = Outcomes::new(0, history, holds("", "", 1));
+        let run = Observed::new(run, Evidence::default());
         let names = vec!["n1".to_owned(), "n2".to_owned()];
 
         let timeline = timeline(

@@ -22,7 +22,7 @@ use regex_lite::Regex;
 use tribunal_engine::events::{Kind, Timeline};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::moment::Moment;
-use tribunal_engine::subject::Subject;
+use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::journal::Entry;
 
@@ -36,16 +36,17 @@ pub(crate) const JOURNAL: &str = "journal.bin";
 pub(crate) fn write(
     folder: &Path,
     subject: &dyn Subject,
-    run: &Outcomes,
+    observed: &Observed,
     journal: &[Entry],
     is_exact: bool,
 ) -> io::Result<()> {
+    let run = &observed.outcomes;
     let (affinity, nodes) = (subject.describe().affinity, subject.node_count());
     if nodes == 0 {
         return Ok(());
     }
     let names = NodeId::all(nodes).map(|node| subject.describe_node(run.seed, node).0);
-    let mut timeline = events::timeline(names.collect(), affinity, run, journal);
+    let mut timeline = events::timeline(names.collect(), affinity, observed, journal);
     timeline.is_exact = is_exact;
     failure::mark(&mut timeline, run);
     for event in timeline

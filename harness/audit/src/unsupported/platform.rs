@@ -5,3 +5,5 @@ pub(crate) mod folder;
 pub(crate) mod hosts;
 pub(crate) mod pinned;
 pub(crate) mod quiescence;
+#[path = "../platform/signals.rs"]
+pub(crate) mod signals;

@@ -122,7 +122,7 @@ impl InnerRun {
 
         fs::create_dir_all(left)?;
         if let Ok(file) = journal {
-            timeline::write(left, plan, &run.outcomes, &journal::read(&file), true)?;
+            timeline::write(left, plan, &run, &journal::read(&file), true)?;
         }
 
         // A replay has no plan, so the doubts about this run alone are listed here.

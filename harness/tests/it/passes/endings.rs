@@ -1,1 +1,167 @@
 //! Every violation counts, and so does the way in which each process ends.
+
+use std::fs;
+
+use tribunal_test_needs::needs;
+
+use super::audits;
+use crate::invocation::Place;
+
+const AUDIT: &str = "node.toml --virtual-time --rate 10";
+
+fn place() -> Place {
+    let place = Place::with("node.sh", include_str!("endings/node.sh"));
+    place.write("node.toml", include_str!("endings/node.toml"));
+    place
+}
+
+#[needs(ptrace)]
+#[test]
+fn the_final_shutdown_is_judged() {
+    audits(
+        &place(),
+        &format!("{AUDIT} --faults none"),
+        "0 --set 'stopping=exit 3'
+         1 --set stopping=segv => n1 crashed in the shutdown after the run
+         1 --set stopping=segv --set shell=command => SIGSEGV
+         1 --set stopping=panic => panic: lost my place
+         1 --set stopping=overflow => heap-buffer-overflow
+         1 --set 'stopping=fail flushed' => assertion failed: flushed
+         1 --set 'stopping=printf first\\ mistake' => It appeared in the shutdown",
+    );
+}
+
+#[needs(shell)]
+#[test]
+fn a_crash_below_a_script_is_seen_in_real_time() {
+    let place = place();
+    let patient = place.read("node.toml").replace("= 300", "= 30_000");
+    place.write("node.toml", patient);
+    audits(
+        &place,
+        "node.toml --real-time --faults none --set shell=command",
+        "0 --set 'stopping=exit 3'
+         1 --set stopping=segv => SIGSEGV",
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_graceful_stop_must_not_crash() {
+    audits(
+        &place(),
+        &format!("{AUDIT} --faults stop"),
+        "0 --set 'stopping=exit 3'
+         1 --set stopping=segv => n1 crashed in a graceful stop
+         1 --set stopping=panic --set shell=command => n1 crashed in a graceful stop",
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_stop_that_ends_in_a_kill_is_not_graceful() {
+    let place = place();
+    let audit = format!("{AUDIT} --set stopping=hang");
+    audits(&place, &audit, "0 --faults none");
+    assert!(!place.file("verdict.json").contains("stop-timed-out"));
+
+    audits(
+        &place,
+        &audit,
+        "2 --faults stop => n1 was killed 300 ms after its stop signal
+         1 --faults stop --set 'stopping=overflow; hang'",
+    );
+    place.run_all("0 logs => is killed, because it is still running");
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_full_disk_excuses_only_a_deliberate_exit() {
+    audits(
+        &place(),
+        &format!("{AUDIT} --faults full-disk"),
+        "0 --set 'running=until_full; kill -ABRT $$'
+         0 --set 'running=until_full; panic'
+         1 --set 'running=until_full; segv' => n1 crashed on a full or failing disk
+         1 --set 'running=until_full; overflow' => heap-buffer-overflow",
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_restart_policy_excuses_only_a_deliberate_exit() {
+    let place = place();
+    place.write("restart.yaml", include_str!("endings/restart.yaml"));
+    fs::create_dir(place.path().join("root")).unwrap();
+    audits(
+        &place,
+        "restart.yaml --faults none",
+        "0 --set 'running=exit 1' => was restarted by its policy
+         1 --set running=segv => a shell's code for SIGSEGV",
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_client_may_exit_but_not_crash() {
+    audits(
+        &place(),
+        &format!("{AUDIT} --faults none"),
+        "0 --set 'client=[ $n != 5 ] || exit 1'
+         1 --set 'client=[ $n != 5 ] || kill -SEGV $$' => crashed (signal: 11",
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_crash_during_the_setup_is_a_finding() {
+    let place = place();
+    let subject = place.read("node.toml") + "[setup]\ncommand = ['sleep', '2']\n";
+    place.write("node.toml", subject);
+    audits(
+        &place,
+        &format!("{AUDIT} --faults none"),
+        "2 --set 'running=exit 1' => passed its health check and then exited
+         1 --set running=segv => SIGSEGV",
+    );
+}
+
+/// Accepts what a node does while it runs, and then lets it do more. Each case has what it then does while it runs and
+/// when it stops, and a part of the report.
+fn accepting_leaves_others(accepted: &str, more: &[(&str, &str, &str)]) {
+    let place = place();
+    let subject = place.read("node.toml");
+    let audit = |running: &str, stopping: &str, says: &str| {
+        let subject = subject
+            .replace(r#"running = ":""#, &format!("running = '{running}'"))
+            .replace(r#"stopping = ":""#, &format!("stopping = '{stopping}'"));
+        place.write("node.toml", subject);
+        let arguments = format!("{AUDIT} --faults none --runs 1 --nearby-runs 1");
+        audits(&place, &arguments, &format!("1 => {says}"));
+    };
+
+    audit(accepted, ":", "INVALID");
+    place.run("keep --accept known").with(0);
+    for (running, stopping, says) in more {
+        audit(&format!("{accepted}; {running}"), stopping, says);
+    }
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_accepted_line_hides_no_other_violation() {
+    accepting_leaves_others(
+        "echo first mistake",
+        &[
+            ("echo second mistake", ":", "violates second"),
+            ("overflow", ":", "reported a defect"),
+            (":", "segv", "crashed in the shutdown"),
+        ],
+    );
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_accepted_assertion_hides_no_other() {
+    accepting_leaves_others("fail one", &[("fail two", ":", "violates assertion: two")]);
+}

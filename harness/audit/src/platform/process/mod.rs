@@ -1,6 +1,7 @@
 //! The processes of nodes, clients and helper programs, on this machine or on a remote host.
 
 pub(crate) mod clock;
+pub(crate) mod exit;
 mod guard;
 pub(crate) mod netns;
 pub(crate) mod node;

@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
 use tribunal_histories::NodeId;
 
+use super::exit::{Subreaper, reap_orphans};
 use super::netns::NetworkHost;
-use super::program::{Program, ProgramStart};
+use super::program::{Program, ProgramStart, TICK};
 use crate::config::group::{self, Restart, Timing};
 use crate::platform::container::Container;
 
@@ -41,8 +42,23 @@ pub(crate) struct NodeExit {
 /// A graceful stop that is under way.
 pub(crate) struct Stopping {
     deadline: Instant,
+    /// True if the whole process group has got the signal, and must exit.
+    is_for_group: bool,
     /// True if the node is to start again once it has exited.
     pub(crate) restarts: bool,
+    outcome: Stopped,
+    _subreaper: Subreaper,
+}
+
+/// How a graceful stop has ended.
+pub(crate) struct Stopped {
+    pub(crate) signal: Signal,
+    /// The length of the node's log when the signal was sent.
+    pub(crate) log_start: u64,
+    /// The status of the node's process, and then those of its orphans. Empty if it has not exited.
+    pub(crate) statuses: Vec<ExitStatus>,
+    /// True if the node had to be killed.
+    pub(crate) has_timed_out: bool,
 }
 
 /// The parts of a node that an upgrade replaces.
@@ -75,6 +91,8 @@ pub(crate) struct ServerNode {
     /// The length of its log when it was last started.
     pub(crate) log_start: u64,
     pub(crate) retries: Retries,
+    /// How often its process has ended, by itself or not.
+    pub(crate) ends: u64,
     /// Why a signal did not reach its host, if that has happened.
     pub(crate) signal_error: OnceCell<String>,
 }
@@ -153,6 +171,7 @@ impl ServerNode {
             stopping: None,
             log_start: 0,
             retries: Retries::default(),
+            ends: 0,
             signal_error: OnceCell::new(),
         }
     }
@@ -274,6 +293,7 @@ impl ServerNode {
     pub(crate) fn kill(&mut self) {
         (self.is_paused, self.stopping) = (false, None);
         if self.is_up() {
+            self.ends += 1;
             // Children are killed first, because they can no longer be identified after their parent is gone.
             self.signal(Signal::KILL);
             self.program = None;
@@ -293,6 +313,7 @@ impl ServerNode {
             Pid::from_child(&program.child),
             signal.unwrap_or(Signal::TERM),
         );
+        let stopping = self.new_stop(signal, timeout);
         if self.start.remote.is_some() {
             self.signal(signal);
         } else if self.container.is_some() {
@@ -301,38 +322,76 @@ impl ServerNode {
             let _ = kill_process_group(pid, signal);
         }
 
-        self.health = Arc::default();
         self.stopping = Some(Stopping {
-            deadline: Instant::now() + timeout,
-            restarts: false,
+            is_for_group: self.container.is_none(),
+            ..stopping
         });
+        self.health = Arc::default();
+    }
+
+    /// Prepares a stop. This must come before its signal.
+    fn new_stop(&self, signal: Signal, timeout: Duration) -> Stopping {
+        Stopping {
+            deadline: Instant::now() + timeout,
+            is_for_group: true,
+            restarts: false,
+            outcome: Stopped {
+                signal,
+                log_start: self.start.log.metadata().map_or(0, |log| log.len()),
+                statuses: Vec::new(),
+                has_timed_out: false,
+            },
+            _subreaper: Subreaper::new(),
+        }
     }
 
     /// Completes a graceful stop if the node has exited, or has had its time.
-    pub(crate) fn poll_stop(&mut self) -> Option<Stopping> {
-        let deadline = self.stopping.as_ref()?.deadline;
+    pub(crate) fn poll_stop(&mut self) -> Option<Stopped> {
+        let stopping = self.stopping.as_mut()?;
         let child = &mut self.program.as_mut()?.child;
-        let has_exited = child.try_wait().is_ok_and(|status| status.is_some())
-            && (self.container.is_some()
-                || test_kill_process_group(Pid::from_child(child)).is_err());
+        let (group, statuses) = (Pid::from_child(child), &mut stopping.outcome.statuses);
+        if statuses.is_empty() {
+            statuses.extend(child.try_wait().ok().flatten());
+        }
+        let is_gone = !statuses.is_empty();
+        if is_gone {
+            statuses.extend(reap_orphans(group));
+        }
 
-        let stopped = self
-            .stopping
-            .take_if(|_| has_exited || deadline <= Instant::now())?;
+        let has_exited =
+            is_gone && (!stopping.is_for_group || test_kill_process_group(group).is_err());
+        if !has_exited && Instant::now() < stopping.deadline {
+            return None;
+        }
+
+        // Zombies are still members of their group.
+        let has_timed_out =
+            !has_exited && (!is_gone || !self.start.processes.running(self.id).is_empty());
+        let outcome = self.stopping.take()?.outcome;
         self.kill();
-        Some(stopped)
+        Some(Stopped {
+            has_timed_out,
+            ..outcome
+        })
     }
 
-    /// Asks its process to end, and kills it if it does not end in time.
-    pub(crate) fn stop(&mut self, signal: Signal, timeout: Duration) {
-        if self.is_up() {
+    /// Asks all its processes to end, and kills them if they do not end in time. Returns `None` if it is down.
+    pub(crate) fn stop(&mut self, signal: Signal, timeout: Duration) -> Option<Stopped> {
+        self.program.as_ref()?;
+        let stopping = self.stopping.take();
+        self.stopping = Some(stopping.unwrap_or_else(|| self.new_stop(signal, timeout)));
+        if self.is_paused {
             self.signal(Signal::CONT);
-            self.signal(signal);
         }
-        if let Some(program) = &mut self.program {
-            program.ended_within(timeout);
+        self.signal(signal);
+
+        let began = Instant::now();
+        loop {
+            if let Some(stopped) = self.poll_stop() {
+                return Some(stopped);
+            }
+            std::thread::sleep((began.elapsed() / 8).clamp(TICK / 10, TICK * 5));
         }
-        self.kill();
     }
 }
 

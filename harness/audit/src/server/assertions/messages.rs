@@ -6,7 +6,7 @@
 //!
 //! With `"hit": false`, that would only declare the assertion. Messages with unknown keys are events of the user's.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -41,9 +41,12 @@ pub(crate) struct Received {
     pub(crate) goals: BTreeMap<u64, u64>,
     /// The first line that should be an assertion and is not.
     pub(crate) unreadable: Option<String>,
-    /// The first failure, until it is handled.
+    /// The first failure of each assertion, until it is handled.
     #[serde(skip)]
-    pub(crate) failed: Option<Failed>,
+    pub(crate) failed: Vec<Failed>,
+    /// The messages of all assertions that have failed.
+    #[serde(skip)]
+    failed_messages: BTreeSet<String>,
     #[serde(skip)]
     pub(crate) is_set_up: bool,
     /// The time until which programs want no faults.
@@ -97,7 +100,9 @@ impl Received {
         }
 
         self.guidance(&message["antithesis_guidance"], at_us);
-        self.is_set_up |= message["antithesis_setup"]["status"] == "complete";
+        // The SDK for JavaScript sends only the status.
+        let setup = &message["antithesis_setup"];
+        self.is_set_up |= setup.get("status").unwrap_or(setup) == "complete";
         if let Some(Ok(seconds)) = message["tribunal_stop_faults"]
             .as_str()
             .map(str::parse::<f64>)
@@ -121,11 +126,12 @@ impl Received {
         self.assertions.note(kind, message, &location, holds);
         match (kind.is_goal(), holds) {
             (true, Some(true)) => self.reach(Digest::default().then(message), at_us),
-            (false, Some(false)) if self.failed.is_none() => {
+            (false, Some(false)) if !self.failed_messages.contains(message) => {
+                self.failed_messages.insert(message.to_owned());
                 let details = &assertion["details"];
                 let is_empty =
                     details.is_null() || details.as_object().is_some_and(|it| it.is_empty());
-                self.failed = Some(Failed {
+                self.failed.push(Failed {
                     kind,
                     message: message.to_owned(),
                     location,
@@ -196,7 +202,7 @@ mod tests {
             }})]);
             let is_missed = received.assertions.iter().any(|it| it.is_missed());
             assert_eq!(
-                (received.failed.is_some(), is_missed),
+                (!received.failed.is_empty(), is_missed),
                 expected,
                 "{kind} {must_hit} {condition:?}"
             );

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::assertions::{AssertionKind, VIOLATED};
+use tribunal_engine::assertions::AssertionKind;
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::Fault;
 use tribunal_engine::system::SystemUnderTest;
@@ -17,6 +17,7 @@ use crate::platform::container::{CHANNEL_IN_CONTAINER, MESSAGES};
 use crate::platform::process::program::{ProgramStart, TICK};
 use crate::server::assertions::Failed;
 use crate::server::failure::failed;
+use crate::server::violations::{Phase, Violation, assertion_name};
 use crate::world::given_script;
 
 /// The timeout for listing the assertions of a container.
@@ -26,23 +27,26 @@ const CATALOG_TIMEOUT: Duration = Duration::from_secs(30);
 const CATALOG: &str = "/opt/antithesis/catalog";
 
 impl Cluster {
-    /// Reads the new messages. The first assertion that fails ends the run.
-    pub(super) fn poll_assertions(&mut self) {
-        let polled = self
-            .channels
-            .poll(if self.has_begun { self.now_us() } else { 0 });
+    /// Reads the new messages. Returns whether an assertion has failed for the first time.
+    pub(super) fn poll_assertions(&mut self) -> bool {
+        let polled = self.channels.poll(self.event_time());
         self.needed(polled.map_err(|error| format!("cannot read the assertions: {error}")));
-        let Some(Failed {
+
+        let failed = std::mem::take(&mut self.channels.received.failed);
+        let has_failed = !failed.is_empty();
+        failed.into_iter().for_each(|it| self.assertion_failed(it));
+        has_failed
+    }
+
+    fn assertion_failed(&mut self, failed: Failed) {
+        let Failed {
             kind,
             message,
             location,
             details,
             node,
             at_us,
-        }) = self.channels.received.failed.take()
-        else {
-            return;
-        };
+        } = failed;
 
         let what = if kind == AssertionKind::Unreachable {
             "unreachable code was reached"
@@ -58,6 +62,7 @@ impl Cluster {
             format!(" in {}", shown(&location))
         };
         let when = match at_us {
+            _ if self.phase == Phase::Shutdown => "in the shutdown after the run".to_owned(),
             0 => "before the first fault".to_owned(),
             _ => format!("at {:.3} s", at_us as f64 / 1e6),
         };
@@ -69,18 +74,21 @@ impl Cluster {
         self.violate(&message, node, sentences);
     }
 
-    /// Ends the run as invalid, unless an earlier assertion has.
+    /// Records a failed assertion or test command, which ends the run.
     pub(super) fn violate(
         &mut self,
         assertion: &str,
         node: Option<NodeId>,
         sentences: Vec<String>,
     ) {
-        if self.violated.is_none() {
-            let name = format!("{VIOLATED}{}", shown(assertion));
-            self.failure = Some(invalid(&name, Vec::from_iter(node), sentences));
-            self.violated = Some(name);
+        let verdict = invalid(&assertion_name(assertion), Vec::from_iter(node), sentences);
+        if self.phase == Phase::Run {
+            self.failure = Some(verdict.clone());
         }
+
+        let message = assertion.to_owned();
+        self.violations
+            .add(self.phase, Violation::Assertion { message, verdict });
     }
 
     /// Waits until a program has said that the setup is complete, if one is expected to.
@@ -128,7 +136,7 @@ impl Cluster {
     pub(crate) fn await_late_setup(&mut self, stop: &dyn Fn() -> bool) {
         let waited_s = self.plan.settings.tables.template.timeout().as_secs();
         // A failure that is being shrunk has passed this check.
-        if self.violated.is_none()
+        if self.violations.first_assertion().is_none()
             || given_script(self.plan.time).is_some()
             || !self
                 .evidence
@@ -139,11 +147,12 @@ impl Cluster {
         }
 
         if self.poll_until_set_up(|_| stop()) {
-            self.violated = None;
+            self.violations
+                .retain(|it| !matches!(it, Violation::Assertion { .. }));
             self.failure = Some(failed(format!(
                 "the setup took more than {waited_s} s, so the test commands began too early; raise template.timeout_ms"
             )));
-        } else if let Some(failure) = &mut self.failure {
+        } else if let Some(failure) = self.violations.first_assertion() {
             let advice = "No program sent antithesis_setup. If the setup was still running, raise template.timeout_ms.";
             failure.sentences.push(advice.to_owned());
         }

@@ -330,8 +330,7 @@ impl Cluster {
         if status.signal() == Some(Signal::KILL.as_raw()) {
             return (Kind::Info, "killed with its node".to_owned());
         }
-        // An assertion of the command says more than its exit code.
-        self.poll_assertions();
+        let has_failed_assertion = self.poll_assertions();
         let name = row_name(&self.commands.turns.template, &open.command);
         self.channels.received.assertions.note(
             AssertionKind::Command,
@@ -341,6 +340,11 @@ impl Cluster {
         );
         if status.success() {
             return (Kind::Ok, String::new());
+        }
+
+        // An assertion of the command says more than its exit code.
+        if has_failed_assertion {
+            return (Kind::Fail, status.to_string());
         }
 
         let (log, node) = (log_name(open), self.plan.settings.label(open.node));

@@ -6,6 +6,7 @@ mod commands;
 mod damages;
 mod eventually;
 mod evidence;
+mod exits;
 mod faults;
 mod hang;
 mod machines;
@@ -26,7 +27,6 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustix::process::Signal;
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::events::EventChecker;
 use tribunal_engine::coverage::Coverage;
@@ -42,11 +42,12 @@ use self::commands::Commands;
 use self::damages::Damages;
 use self::eventually::SharedPhase;
 use self::sabotage::Sabotage;
+use self::stops::Stops;
 use self::triggers::CallTriggers;
 use super::assertions::Channels;
 use super::client::{CLIENT, leader};
 use super::controls::Control;
-use super::failure::{Crash, failed, failed_with_log};
+use super::failure::{failed, failed_with_log};
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::Plan;
@@ -56,6 +57,7 @@ use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::plugins::workload::Listing;
 use super::recovery::SharedRecovery;
+use super::violations::{Phase, Violations};
 use crate::Time;
 use crate::config::error::Text;
 use crate::config::network_kind::NetworkKind;
@@ -84,8 +86,10 @@ pub(super) struct Cluster {
     pub(super) nodes: Vec<ServerNode>,
     /// True once the workload has started. A node that exits after that fails the run.
     has_begun: bool,
-    /// The first node that exited during the workload. `crashed` has all such nodes.
-    pub(super) first_crash: Option<Crash>,
+    pub(super) violations: Violations,
+    phase: Phase,
+    pub(super) stops: Stops,
+    /// The nodes that have exited unexpectedly during the workload.
     crashed: BTreeSet<NodeId>,
     /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
@@ -123,8 +127,6 @@ pub(super) struct Cluster {
     pub(super) channels: Channels,
     commands: Commands,
     sabotage: Sabotage,
-    /// The name of the violation, if an assertion or a test command has failed.
-    pub(super) violated: Option<String>,
     pub(super) evidence: Evidence,
     /// The end of the last time without faults for which the current faults were ended.
     calmed_until_us: u64,
@@ -229,7 +231,6 @@ impl Cluster {
             events: follow_events(plan, &folder),
             commands: Commands::new(plan.turns(seed)),
             sabotage: Sabotage::default(),
-            violated: None,
             evidence: Evidence::default(),
             calmed_until_us: 0,
             folder,
@@ -238,7 +239,9 @@ impl Cluster {
             clock_backend,
             nodes: Vec::new(),
             has_begun: false,
-            first_crash: None,
+            violations: Violations::default(),
+            phase: Phase::Run,
+            stops: Stops::default(),
             crashed: BTreeSet::new(),
             is_over: Arc::default(),
             clients: (0..plan.threads()).map(|_| Default::default()).collect(),
@@ -445,11 +448,15 @@ impl Cluster {
         self.log_lengths = LogLengths::new(self.nodes.iter().map(|node| node.start.log.clone()));
     }
 
-    /// Ends the run. What the nodes do while they are stopped is not part of it.
+    /// Ends the run. The nodes still have to be stopped.
     pub(super) fn end(&mut self, coverage: &mut Coverage) {
+        if self.failure.is_none() {
+            self.poll_exits();
+        }
         self.poll_assertions();
         self.events.end(self.event_time());
         self.judge_recovery(coverage);
+        self.count_stops(coverage);
         self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
         if self.triggers.is_some() {
@@ -538,17 +545,19 @@ impl Cluster {
         }
     }
 
-    /// Kills the clients, and then stops the nodes as `[stop]` specifies.
+    /// Kills the clients, stops the nodes as `[stop]` specifies, and reads what they have reported meanwhile.
     pub(super) fn stop(&mut self) {
+        (0..self.clients.len()).for_each(|thread| self.examine_old_client(thread));
         self.clients.clear();
         self.leader = None;
         self.own_faults = OwnFaults::default();
         self.commands.kill_all();
-        for node in NodeId::all(self.nodes.len()) {
-            let group = self.current_group(node);
-            let (signal, timeout) = (group.stop_signal, group.stop_timeout);
-            self.nodes[node.index()].stop(signal.unwrap_or(Signal::TERM), timeout);
-        }
+
+        self.phase = Phase::Shutdown;
+        self.shut_down_nodes();
+        self.poll_assertions();
+        self.events.end(self.event_time());
+
         self.damages.disks.clear();
         self.channels.close();
         container::clean_up(&self.folder);

@@ -1,4 +1,4 @@
-//! Supervises the nodes: waits for their health checks, and notices when one exits unexpectedly.
+//! Supervises the nodes: waits for their health checks, and polls them while they run.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,14 +13,12 @@ use tribunal_virtual_time::containers;
 
 use super::Cluster;
 use crate::Time;
-use crate::config::group::{Condition, Dependency, Group, Probe, Restart};
+use crate::config::group::{Condition, Dependency, Group, Restart};
 use crate::config::settings::{JOB_TIMEOUT, SETUP_WAIT};
 use crate::platform::hosts::host_of_node;
-use crate::platform::process::node::{NodeExit, ServerNode};
+use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::{TICK, has_ended_child};
-use crate::server::failure::{
-    Crash, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
-};
+use crate::server::failure::{failed, failed_with_log, health_check_failed};
 
 /// The number of ticks between two scans of the nodes' logs and child processes.
 const TICKS_PER_SCAN: u64 = 10;
@@ -204,82 +202,12 @@ impl Cluster {
         let nodes = &self.nodes;
         let recovering = &mut self.damages.recovering;
         recovering.retain(|node| !nodes[node.index()].is_healthy());
-        for index in (0..self.nodes.len()).filter(|_| may_have_ended) {
-            let node = &mut self.nodes[index];
-            let (id, served) = (node.id, node.is_healthy());
-            let Some(end) = node.poll_exit() else {
-                continue;
-            };
-            self.note_crash();
-
-            let grace = self.damages.was_full.remove(&id);
-            if self.damages.full.contains(&id) {
-                self.damages.awaiting_space.insert(id);
-            } else if grace.is_some_and(|until| Instant::now() < until) {
-                self.restart(id);
-            } else if !self.damages.has_failing_disk(id) {
-                self.handle_exit(id, served, &end);
-            }
+        if may_have_ended {
+            self.poll_exits();
         }
         for node in NodeId::all(self.nodes.len()) {
             if self.nodes[node.index()].retries.is_due() {
                 self.restart(node);
-            }
-        }
-    }
-
-    /// Handles a node that exited although no fault killed it. During the workload that is a finding, and the node is
-    /// restarted once so that clients can do their final reads.
-    fn handle_exit(&mut self, node: NodeId, served: bool, end: &NodeExit) {
-        // An assertion that has failed just before says more.
-        self.poll_assertions();
-        let (settings, server, status) = (
-            &self.plan.settings,
-            &mut self.nodes[node.index()],
-            end.status,
-        );
-        let (group, name) = (settings.group_of(node), settings.label(node));
-        let crash = Crash::new(node, status, &server.start.log, server.log_start);
-        let has_given_up = status.code().is_some() && crash.signature.is_none();
-        if has_given_up && server.plan_restart(group.restart, status) {
-            return;
-        }
-        if status.success() && group.may_complete() {
-            server.has_completed = true;
-            return;
-        }
-
-        let log = &server.start.log;
-        if !end.left.is_empty() {
-            let failure = went_to_background(node, end, log);
-            self.failure.get_or_insert(failure);
-        } else if !self.has_begun {
-            let what = if matches!(group.health.probe, Probe::None) {
-                format!("{name} exited before the run began ({status})")
-            } else if served {
-                format!("{name} passed its health check and then exited ({status})")
-            } else {
-                format!("{name} exited before its health check passed ({status})")
-            };
-            let hint = if group.is_service && status.success() {
-                Some("If it is meant to exit, give it `x-tribunal: {job: true}`.".to_owned())
-            } else {
-                settings.start_hint(group).filter(|_| !served)
-            };
-            let failure = exited_early(what, status, hint.as_deref(), log);
-            self.failure.get_or_insert(failure);
-        } else {
-            // A server may refuse to start while it cannot reach the others. It must start once the faults have ended.
-            if has_given_up && server.retries.plan() {
-                return;
-            }
-
-            self.first_crash.get_or_insert(crash);
-            self.is_over.store(true, Ordering::Relaxed);
-            // The node was started again once, and has now ended again.
-            if !self.crashed.insert(node) {
-                let why = format!("{node} exited again after its restart ({status})");
-                self.failure.get_or_insert_with(|| failed(why));
             }
         }
     }

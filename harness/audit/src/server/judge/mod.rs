@@ -15,9 +15,7 @@ use std::path::PathBuf;
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::evidence::{Effect, Evidence, Omission};
-use tribunal_engine::judge::{
-    Judged, LIVENESS, Operations, Outcomes, RunStats, history_of, holds, with_signature,
-};
+use tribunal_engine::judge::{Judged, Operations, Outcomes, RunStats, history_of, holds};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
 use tribunal_report::directory::kept;
@@ -30,10 +28,11 @@ pub(super) use self::programs::check_again;
 use self::stored::JudgedFiles;
 use self::success::succeeded;
 use super::assertions::store;
+use super::crash::Occasion;
 use super::ended_run::EndedRun;
-use super::failure::{PROCESSES, violated_by_report};
 use super::logs::errors::error_lines;
 use super::plan::Plan;
+use super::violations::{Phase, Violation, Violations, split_invalid};
 use crate::config::tables::test_template::NO_CLIENTS;
 use crate::ending::judge_availability;
 use crate::{Time, embedded, events, timeline};
@@ -61,6 +60,7 @@ pub(super) fn judge(
             return Observed::new(outcomes, Evidence::default());
         }
     };
+    run.convert_earlier_format();
     if let Some(test) = embedded::host() {
         (test.restore)(&mut run.events);
     }
@@ -80,11 +80,20 @@ pub(super) fn judge(
         folder: folder.canonicalize().unwrap_or(folder),
         run: &run,
     };
-    let lines = run.log_lengths.lines();
-    let output = output::judge(&plan.settings.output, &lines, run.had_disk_errors);
+    let (lines, shutdown) = run.log_lengths.lines();
+    let output = output::judge(
+        &plan.settings.output,
+        &lines,
+        &shutdown,
+        run.had_disk_errors,
+    );
+    let mut violations = run.violations.clone();
+    for (phase, violation) in output.violations {
+        violations.add(phase, violation);
+    }
+
     let files = judge.files();
-    let (verdict, violated, mut exercised) =
-        judge.verdict(&history, &files, output.violation, stop);
+    let (verdict, mut exercised) = judge.verdict(&history, &files, &mut violations, stop);
     let mut evidence = judge.evidence(&history, &files, output.excused);
     let label = |node| plan.settings.label(node);
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
@@ -108,7 +117,7 @@ pub(super) fn judge(
     outcomes.probes.extend(output.probes);
     let folder = judge.folder;
     let outcomes = Outcomes {
-        violated,
+        violated: violations.first().map(Violation::name).unwrap_or_default(),
         exercised: exercised.into_iter().collect(),
         tally: run.traffic,
         faults: run.faults,
@@ -116,22 +125,21 @@ pub(super) fn judge(
         ..outcomes
     };
 
+    let observed = Observed::new(outcomes, evidence);
     if plan.time != Time::Virtual && folder.exists() {
-        let journal: Vec<_> = lines.iter().map(|line| line.entry()).collect();
+        let lines = lines.iter().chain(&shutdown);
+        let journal: Vec<_> = lines.map(|line| line.entry()).collect();
         // Without the file, the report only lacks its timeline.
-        let _ = timeline::write(&folder, plan, &outcomes, &journal, false);
+        let _ = timeline::write(&folder, plan, &observed, &journal, false);
     }
-    Observed::new(outcomes, evidence)
+    observed
 }
 
-/// Adds a violation. A report shows only the first, but the others count if that is an accepted one.
-fn add_violation(judged: &mut Judged, name: &str, verdict: Verdict) {
-    if judged.violated.is_empty() {
-        judged.parts.insert(0, verdict);
-        name.clone_into(&mut judged.violated);
-    } else {
-        judged.parts.push(verdict);
-    }
+/// Returns the verdicts that a function adds to none.
+fn collected(add: impl FnOnce(&mut Judged)) -> Judged {
+    let mut judged = Judged::of_cluster(None);
+    add(&mut judged);
+    judged
 }
 
 /// Removes the test commands from the events of a run, because the checker of the clients does not know them.
@@ -175,89 +183,85 @@ struct Judge<'a> {
 type Exercised = BTreeMap<&'static str, u64>;
 
 impl Judge<'_> {
-    /// Returns the verdict on the whole run, the property that it violates, and how often each property was tested.
-    /// `output` is the violation of a property of the nodes' output, if there is one.
+    /// Completes the violations of the run. Returns its verdict, which has an invalid part for each of them, and how often
+    /// each property was tested.
     fn verdict(
         &self,
         history: &History,
         files: &JudgedFiles,
-        output: Option<(String, Verdict)>,
+        violations: &mut Violations,
         stop: &dyn Fn() -> bool,
-    ) -> (Verdict, String, Exercised) {
-        let EndedRun {
-            ending, crashed, ..
-        } = self.run;
+    ) -> (Verdict, Exercised) {
+        let run = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, files, stop);
-        let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
-        let is_cut_short = ending.answer() != Answer::Valid || self.run.hang.is_some();
-        if is_cut_short && !is_definite {
+        let is_cut_short = run.ending.answer() != Answer::Valid || run.hang.is_some();
+        if is_cut_short && JUDGED_AT_THE_END.contains(&&*judged.violated) {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
-            judged.violated = String::new();
         }
 
-        // Printed events show when a violation happened, and a dump only that it did.
-        let printed = &self.run.printed;
-        if !printed.is_violated() {
-            files.events.add_verdicts(&mut judged);
+        // Protocol events explain what clients saw. Printed ones also show when it happened, unlike a dump.
+        let mut parts = violations.take_from(collected(|it| run.printed.add_verdicts(it)));
+        let dumped = violations.take_from(collected(|it| files.events.add_verdicts(it)));
+        if !run.printed.is_violated() {
+            parts.extend(dumped);
         }
-        printed.add_verdicts(&mut judged);
+        parts.extend(violations.take_from(judged));
+        parts.extend(self.check_assertions());
 
-        // A violation comes before a crash. A node that has ended may have lost acknowledged operations before that.
-        let is_wrong = !judged.violated.is_empty();
-        if let Some(assertion) = self.run.violated.as_ref().filter(|_| !is_wrong) {
-            judged.violated.clone_from(assertion);
+        self.add_progress(history, &mut parts, &mut remarks);
+        let ended_early = is_cut_short || run.was_shortened;
+        if violations.is_empty() || !ended_early {
+            let wanted = self.plan.availability;
+            parts.extend(collected(|it| judge_availability(wanted, history, it)).parts);
         }
-        if let Some(crashed) = crashed {
-            judged.parts.push(crashed.verdict());
-            if judged.violated.is_empty() {
-                judged.violated = crashed.violated();
-            }
-        }
-        if let Some((name, verdict)) = output {
-            let signature = name
-                .strip_prefix(&violated_by_report(""))
-                .unwrap_or_default();
-            add_violation(&mut judged, &name, with_signature(verdict, signature));
+        let (stuck, mut parts) = split_invalid(parts);
+        for verdict in stuck {
+            violations.add(Phase::Run, Violation::Progress(verdict));
         }
 
-        self.add_hang(&mut judged);
-        judged.parts.extend(self.check_assertions());
-        if ending.answer() == Answer::Valid && !self.plan.has_clients() {
-            judged.parts.push(ending.clone());
-            judged.parts.extend(self.run.bypass.clone());
-        } else if ending.answer() == Answer::Valid {
-            let (success, warnings) = succeeded(history);
-            if success.answer() == Answer::Valid {
-                remarks.extend(warnings);
-                judged.parts.extend(
-                    self.run
-                        .hang
-                        .is_none()
-                        .then(|| self.check_recovery(history)),
-                );
-            }
-            // The first part is the example of what went wrong.
-            if success.answer() == Answer::Valid {
-                judged.parts.extend([ending.clone(), success]);
-            } else {
-                // This also explains why a checker knows nothing.
-                judged.parts.insert(0, success);
-                judged.parts.push(ending.clone());
-            }
-            judged.parts.extend(self.run.bypass.clone());
-        } else {
-            let place = if is_wrong { judged.parts.len() } else { 0 };
-            judged.parts.insert(place, ending.clone());
+        // If a violation is accepted, this part says that the rest of the run was checked. The checkers of protocol events
+        // stop at their first violation.
+        let has_stopped = ended_early || run.printed.is_violated() || files.events.is_violated();
+        if run.ending.answer() == Answer::Valid && (violations.is_empty() || !has_stopped) {
+            parts.push(run.ending.clone());
         }
 
-        judge_availability(self.plan.availability, history, &mut judged);
-        let Judged { parts, violated } = judged;
+        parts.splice(0..0, violations.iter().map(Violation::verdict));
         let mut verdict = Verdict::merge("run", parts);
         if verdict.answer() == Answer::Valid {
             verdict.sentences.append(&mut remarks);
         }
-        self.add_context(&mut verdict, is_wrong, &violated);
-        (verdict, violated, exercised)
+        self.add_context(&mut verdict, violations);
+        (verdict, exercised)
+    }
+
+    /// Adds the verdicts on whether the run got to its end, and the system worked before and after the faults. A part that
+    /// explains why the others know nothing goes first.
+    fn add_progress(&self, history: &History, parts: &mut Vec<Verdict>, remarks: &mut Vec<String>) {
+        let run = self.run;
+        let mut crashes = run.violations.crashes();
+        if !crashes.any(|it| matches!(it.occasion, Occasion::Running(_))) {
+            parts.splice(0..0, collected(|it| self.add_hang(it)).parts);
+        }
+
+        match run.ending.answer() {
+            Answer::Valid => {}
+            Answer::Unknown => return parts.insert(0, run.ending.clone()),
+            // The assertion that has ended the run is among its violations.
+            Answer::Invalid => return,
+        }
+
+        if self.plan.has_clients() {
+            let (success, warnings) = succeeded(history);
+            if success.answer() == Answer::Valid {
+                remarks.extend(warnings);
+                parts.extend(run.hang.is_none().then(|| self.check_recovery(history)));
+                parts.push(success);
+            } else {
+                parts.insert(0, success);
+            }
+        }
+        parts.extend(run.bypass.clone());
     }
 
     /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
@@ -309,17 +313,17 @@ impl Judge<'_> {
         ))
     }
 
-    /// Appends a node's crash and any power failures to a verdict about something else.
-    fn add_context(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
-        if let Some(crashed) = self
-            .run
-            .crashed
-            .as_ref()
-            .filter(|_| is_wrong || self.run.violated.is_some())
+    /// Appends a crash, the names of the nodes and any power failures to an invalid verdict.
+    fn add_context(&self, verdict: &mut Verdict, violations: &Violations) {
+        let Some(first) = violations.first() else {
+            return;
+        };
+        if !matches!(first, Violation::Crash(_))
+            && let Some(crash) = violations.crashes().next()
         {
-            verdict.sentences.extend(crashed.aside());
+            verdict.sentences.extend(crash.aside());
         }
-        if self.plan.settings.has_names() && !violated.is_empty() {
+        if self.plan.settings.has_names() {
             verdict.sentences.push(format!(
                 "The nodes are {}.",
                 self.plan.settings.describe_nodes()
@@ -327,8 +331,10 @@ impl Judge<'_> {
         }
 
         // A server that does not start again may have lost more than can be seen.
-        if (violated.starts_with(PROCESSES) || self.run.violated.is_some())
-            && self.run.evidence.effect(Effect::PowerFailures) > Some(0)
+        if matches!(
+            first,
+            Violation::Assertion { .. } | Violation::Crash(_) | Violation::Report { .. }
+        ) && self.run.evidence.effect(Effect::PowerFailures) > Some(0)
             && let Some(effects) = summary::effects(&self.run.evidence, false)
         {
             verdict

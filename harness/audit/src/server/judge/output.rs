@@ -1,27 +1,30 @@
 //! Judges what the nodes printed during a run, by the properties in `[output]` and for reports of defects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_checkers::Verdict;
 use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{Digest, NodeId};
 
 use crate::config::tables::output::OutputProperties;
 use crate::ending::invalid;
 use crate::output::shown;
-use crate::server::failure::{PROCESSES, violated_by_report};
+use crate::server::failure::PROCESSES;
 use crate::server::logs::lines::Line;
-use crate::server::logs::reports::{signature, template};
+use crate::server::logs::reports::{is_deliberate, signature, template};
+use crate::server::violations::{Phase, Violation};
 
 /// The most templates of lines that count as features, and the characters of each that do.
 const TEMPLATES_MAX: usize = 500;
 const TEMPLATE_LENGTH: usize = 160;
 
+const SHUTDOWN_ADVICE: &str = "It appeared in the shutdown after the run. If that is normal, narrow the pattern, or add \
+                               one to `ignore` in [output].";
+
 /// The result of judging the output.
 #[derive(Debug, Default)]
 pub(super) struct JudgedOutput {
-    /// The first property that is violated, and the verdict.
-    pub(super) violation: Option<(String, Verdict)>,
+    /// The first violation of each property, and the first report with each signature.
+    pub(super) violations: Vec<(Phase, Violation)>,
     /// The number of matching lines for each property that must sometimes hold.
     pub(super) probes: BTreeMap<&'static str, u64>,
     /// The number of lines that each of the other properties has checked.
@@ -38,50 +41,67 @@ fn quoted(line: &Line) -> String {
     format!("{}: {}", line.node, shown(&line.text))
 }
 
-/// Judges lines that are in order of time. Reports of defects count unless a fault `excuses` them.
-pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool) -> JudgedOutput {
-    let mut judged = JudgedOutput::default();
-    let mut agreed = vec![BTreeMap::new(); properties.agree.len()];
-    judged
-        .exercised
-        .extend(properties.never.iter().map(|it| (it.0, lines.len() as u64)));
-    for line in lines {
-        if properties
-            .ignore
-            .iter()
-            .any(|pattern| pattern.is_match(&line.text))
-        {
-            continue;
-        }
+/// Judges the lines of a run, which are in order of time, and those of its final shutdown. The latter can only violate
+/// properties. If a fault `excuses` them, panics and failed assertions do not count.
+pub(super) fn judge(
+    properties: &OutputProperties,
+    lines: &[Line],
+    shutdown: &[Line],
+    excuses: bool,
+) -> JudgedOutput {
+    let is_judged = |line: &&Line| !properties.ignore.iter().any(|it| it.is_match(&line.text));
+    let never = properties.never.iter();
+    let mut judged = JudgedOutput {
+        exercised: never.map(|it| (it.0, lines.len() as u64)).collect(),
+        ..JudgedOutput::default()
+    };
 
+    let mut agreed = vec![BTreeMap::new(); properties.agree.len()];
+    let mut names = BTreeSet::new();
+    for (phase, lines) in [(Phase::Run, lines), (Phase::Shutdown, shutdown)] {
+        for line in lines.iter().filter(is_judged) {
+            if phase == Phase::Run {
+                judged.count(properties, line);
+            }
+
+            let mut found = forbidden(properties, line, phase);
+            found.extend(disagreements(properties, &mut agreed, line));
+            match signature(&line.text) {
+                Some(signature) if excuses && is_deliberate(&signature) => {
+                    judged.excused.get_or_insert_with(|| quoted(line));
+                }
+                Some(signature) if found.is_empty() => found.push(report(line, signature)),
+                _ => {}
+            }
+
+            let new = found.into_iter().filter(|it| names.insert(it.name()));
+            judged.violations.extend(new.map(|it| (phase, it)));
+        }
+    }
+    judged
+}
+
+impl JudgedOutput {
+    /// Records what a line has reached.
+    fn count(&mut self, properties: &OutputProperties, line: &Line) {
         // Protocol events have their own features, which do not depend on their values.
-        if judged.features.len() < TEMPLATES_MAX && !has_event(&line.text) {
+        if self.features.len() < TEMPLATES_MAX && !has_event(&line.text) {
             let start = &line.text[..line.text.floor_char_boundary(TEMPLATE_LENGTH)];
-            note(&mut judged.features, &template(start), line);
+            note(&mut self.features, &template(start), line);
         }
         for (name, _) in properties
             .sometimes
             .iter()
             .filter(|it| it.1.is_match(&line.text))
         {
-            *judged.probes.entry(name).or_default() += 1;
-            note(&mut judged.goals, name, line);
+            *self.probes.entry(name).or_default() += 1;
+            note(&mut self.goals, name, line);
         }
 
         for (name, pattern) in &properties.agree {
-            *judged.exercised.entry(name).or_default() += u64::from(pattern.is_match(&line.text));
-        }
-
-        if excuses && judged.excused.is_none() {
-            judged.excused = report(line).map(|_| quoted(line));
-        }
-        if judged.violation.is_none() {
-            judged.violation = forbidden(properties, line)
-                .or_else(|| disagreement(properties, &mut agreed, line))
-                .or_else(|| report(line).filter(|_| !excuses));
+            *self.exercised.entry(name).or_default() += u64::from(pattern.is_match(&line.text));
         }
     }
-    judged
 }
 
 fn note(reached: &mut BTreeMap<u64, u64>, feature: &str, line: &Line) {
@@ -90,29 +110,35 @@ fn note(reached: &mut BTreeMap<u64, u64>, feature: &str, line: &Line) {
         .or_insert(line.until_us);
 }
 
-fn forbidden(properties: &OutputProperties, line: &Line) -> Option<(String, Verdict)> {
-    let (name, _) = properties
+fn forbidden(properties: &OutputProperties, line: &Line, phase: Phase) -> Vec<Violation> {
+    let matching = properties
         .never
         .iter()
-        .find(|it| it.1.is_match(&line.text))?;
-    let sentences = vec![
-        format!("{} printed a line that must never appear", line.node),
-        quoted(line),
-    ];
-    Some((name.to_string(), invalid(name, vec![line.node], sentences)))
+        .filter(|it| it.1.is_match(&line.text));
+    let violations = matching.map(|(name, _)| {
+        let mut sentences = vec![
+            format!("{} printed a line that must never appear", line.node),
+            quoted(line),
+        ];
+        if phase == Phase::Shutdown {
+            sentences.push(SHUTDOWN_ADVICE.to_owned());
+        }
+        Violation::Output(invalid(name, vec![line.node], sentences))
+    });
+    violations.collect()
 }
 
 /// `agreed` has, for each property and key, the first value and its line.
-fn disagreement<'a>(
+fn disagreements<'a>(
     properties: &OutputProperties,
     agreed: &mut [BTreeMap<&'a str, (&'a str, &'a Line)>],
     line: &'a Line,
-) -> Option<(String, Verdict)> {
+) -> Vec<Violation> {
     properties
         .agree
         .iter()
         .zip(agreed)
-        .find_map(|((name, pattern), agreed)| {
+        .filter_map(|((name, pattern), agreed)| {
             let groups = pattern.captures(&line.text)?;
             let (key, value) = (
                 groups.name("key").map_or("", |it| it.as_str()),
@@ -135,24 +161,20 @@ fn disagreement<'a>(
             );
             let mut nodes: Vec<NodeId> = vec![earlier.node, line.node];
             nodes.dedup();
-            Some((
-                name.to_string(),
-                invalid(name, nodes, vec![headline, quoted(earlier), quoted(line)]),
-            ))
+            let sentences = vec![headline, quoted(earlier), quoted(line)];
+            Some(Violation::Output(invalid(name, nodes, sentences)))
         })
+        .collect()
 }
 
-fn report(line: &Line) -> Option<(String, Verdict)> {
-    let signature = signature(&line.text)?;
+fn report(line: &Line, signature: String) -> Violation {
     let sentences = vec![
         format!("{} reported a defect: {}", line.node, shown(&signature)),
         quoted(line),
         "If this line is harmless, add a pattern for it to `ignore` in [output].".to_owned(),
     ];
-    Some((
-        violated_by_report(&signature),
-        invalid(PROCESSES, vec![line.node], sentences),
-    ))
+    let verdict = invalid(PROCESSES, vec![line.node], sentences);
+    Violation::Report { signature, verdict }
 }
 
 #[cfg(test)]
@@ -177,12 +199,14 @@ mod tests {
             .unwrap()
             .properties()
             .unwrap();
-        judge(&properties, &lines.collect::<Vec<_>>(), false)
+        judge(&properties, &lines.collect::<Vec<_>>(), &[], false)
     }
 
     #[test]
     fn each_kind_of_property_is_judged() {
-        let violated = |texts: &[&str]| judged(texts).violation.map(|it| it.0).unwrap_or_default();
+        let violated = |texts: &[&str]| {
+            Vec::from_iter(judged(texts).violations.iter().map(|it| it.1.name())).join(", ")
+        };
         assert_eq!(
             violated(&[
                 "n1 leads in term 1",

@@ -55,8 +55,8 @@ impl LogLengths {
         })
     }
 
-    /// Returns all complete lines up to the last recorded moment, in order of time.
-    pub(crate) fn lines(&self) -> Vec<Line> {
+    /// Returns all complete lines up to the last recorded moment, in order of time, and the lines after those.
+    pub(crate) fn lines(&self) -> (Vec<Line>, Vec<Line>) {
         let texts: Vec<_> = self
             .logs
             .iter()
@@ -84,7 +84,18 @@ impl LogLengths {
             }
             at_us = *until_us;
         }
-        lines
+
+        let mut rest = Vec::new();
+        for (node, text) in NodeId::all(texts.len()).zip(&texts) {
+            let text = String::from_utf8_lossy(&text[read[node.index()]..]);
+            rest.extend(text.lines().map(|line| Line {
+                node,
+                at_us,
+                until_us: at_us,
+                text: line.trim_ascii_end().to_owned(),
+            }));
+        }
+        (lines, rest)
     }
 }
 
@@ -116,7 +127,7 @@ mod tests {
             fs::write(&log, &text).unwrap();
             lengths.note(second * 1_000_000);
         }
-        let last = lengths.lines().pop().unwrap();
+        let last = lengths.lines().0.pop().unwrap();
         assert_eq!(
             (last.at_us, last.until_us, &*last.text),
             (3_000_000, 4_000_000, "second 4")

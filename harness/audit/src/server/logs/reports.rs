@@ -7,6 +7,8 @@
 const SIGNATURE_MAX: usize = 120;
 const LINES_AFTER_TRACE_MAX: usize = 4;
 
+const SUMMARY: &str = "SUMMARY: ";
+
 /// Returns a line without the words that have digits.
 pub(crate) fn template(line: &str) -> String {
     let is_same_kind =
@@ -25,11 +27,8 @@ pub(crate) fn template(line: &str) -> String {
 /// Returns the signature of a line that reports a defect, whether or not the program ends.
 pub(crate) fn signature(line: &str) -> Option<String> {
     let from = |marker: &str| line.find(marker).map(|at| &line[at..]);
-    let signature = if let Some(summary) = line
-        .strip_prefix("SUMMARY: ")
-        .filter(|it| it.contains("Sanitizer: "))
-    {
-        summary.to_owned()
+    let signature = if is_sanitizer_summary(line) {
+        line[SUMMARY.len()..].to_owned()
     } else if let Some(panic) = from("panicked at ").filter(|_| line.starts_with("thread '")) {
         panic.split(": ").next().unwrap_or(panic).to_owned()
     } else if let Some(assertion) = from("Assertion `").filter(|_| line.ends_with("' failed.")) {
@@ -46,6 +45,16 @@ pub(crate) fn signature(line: &str) -> Option<String> {
             .take(SIGNATURE_MAX)
             .collect(),
     )
+}
+
+pub(crate) fn is_sanitizer_summary(line: &str) -> bool {
+    line.starts_with(SUMMARY) && line.contains("Sanitizer: ")
+}
+
+/// Returns whether the report with a signature is the program's own, such as a panic or a failed assertion. The others come
+/// from a sanitizer, or from Go's runtime after a bad pointer or index.
+pub(crate) fn is_deliberate(signature: &str) -> bool {
+    !signature.contains("Sanitizer: ") && !signature.contains(": runtime error: ")
 }
 
 /// Recognises `log.c:81:9: runtime error: …`.

@@ -216,8 +216,8 @@ impl Plan {
             }
             stop()
         });
-        // An assertion that fails during startup is a finding of the run.
-        if let Some(failure) = cluster.failure.take_if(|_| cluster.violated.is_none()) {
+        // A failed assertion or a crash during startup is a finding of the run.
+        if let Some(failure) = cluster.failure.take_if(|_| cluster.violations.is_empty()) {
             cluster.stop();
             return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,
