@@ -38,6 +38,7 @@ impl Cluster {
     /// history.
     fn start_client(&mut self, process: usize) {
         let thread = process % self.clients.len();
+        self.examine_old_client(thread);
         self.clients[thread].process = process;
         let beside = self.beside(thread);
         let start = self.client_program(beside.map(ProcessOwner::Client), &client_name(process));
@@ -122,6 +123,7 @@ impl Cluster {
                     self.failure = Some(self.script_failed([what], &log));
                 }
             }
+            self.examine_client(thread, ended);
             return call.map(|_| self.unanswered(thread, &format!("the client exited ({status})")));
         };
 

@@ -94,7 +94,7 @@ pub(super) fn judge(
 
     let files = judge.files();
     let (verdict, mut exercised) = judge.verdict(&history, &files, &mut violations, stop);
-    let mut evidence = judge.evidence(&history, &files, output.excused);
+    let mut evidence = judge.evidence(&files, output.excused);
     let label = |node| plan.settings.label(node);
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
@@ -194,7 +194,9 @@ impl Judge<'_> {
     ) -> (Verdict, Exercised) {
         let run = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, files, stop);
-        let is_cut_short = run.ending.answer() != Answer::Valid || run.hang.is_some();
+        // If only one kind of operation is stuck, the final reads have run.
+        let lacks_reads = run.hang.as_ref().is_some_and(|it| it.operation.is_none());
+        let is_cut_short = run.ending.answer() != Answer::Valid || lacks_reads;
         if is_cut_short && JUDGED_AT_THE_END.contains(&&*judged.violated) {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
         }
@@ -265,12 +267,7 @@ impl Judge<'_> {
     }
 
     /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
-    fn evidence(
-        &self,
-        history: &History,
-        files: &JudgedFiles,
-        excused: Option<String>,
-    ) -> Evidence {
+    fn evidence(&self, files: &JudgedFiles, excused: Option<String>) -> Evidence {
         let (run, output) = (self.run, &self.plan.settings.output);
         let mut evidence = Evidence {
             assertions: run.received.assertions.clone(),
@@ -285,7 +282,6 @@ impl Judge<'_> {
             let has_properties = !output.never.is_empty() || !output.agree.is_empty();
             evidence.omit(Omission::LogTruncated { has_properties });
         }
-        self.add_final_evidence(history, &mut evidence);
         evidence
     }
 

@@ -1,7 +1,7 @@
 //! Judges whether the system works again after the faults.
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::evidence::{Evidence, Omission};
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::judge::{Judged, LIVENESS, holds};
 use tribunal_histories::History;
 
@@ -23,9 +23,6 @@ impl Judge<'_> {
         let mut omissions = self.run.evidence.omissions.iter();
         omissions.any(|it| matches!(it, Omission::OperatorNeeded { .. }))
     }
-
-    /// Records a final operation that no client got an answer to.
-    pub(super) fn add_final_evidence(&self, _: &History, _: &mut Evidence) {}
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
     pub(super) fn check_recovery(&self, history: &History) -> Verdict {
