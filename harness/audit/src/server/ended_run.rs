@@ -14,7 +14,7 @@ use tribunal_engine::system::drive::Driven;
 use tribunal_histories::{EventRecord, NodeId};
 
 use super::assertions::Received;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, NodeEnds};
 use super::crash::EarlierCrash;
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
@@ -24,17 +24,6 @@ use super::violations::{Phase, Violation, Violations};
 use crate::config::topology::Addresses;
 use crate::ending::ending;
 use crate::events::JudgedEvents;
-
-/// How the processes of a node have ended in a run.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct NodeEnds {
-    /// The exits, stops and kills at which its status was examined. The final shutdown is one.
-    pub(super) examined: u64,
-    /// The faults `stop` after which it exited in time.
-    pub(super) graceful_stops: u64,
-    /// 1 if it was started as its new version.
-    pub(super) upgrades: u64,
-}
 
 /// A run whose programs have ended, and that was not judged yet.
 ///

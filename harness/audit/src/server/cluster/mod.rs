@@ -42,6 +42,7 @@ use self::commands::Commands;
 use self::damages::Damages;
 use self::eventually::SharedPhase;
 use self::sabotage::Sabotage;
+pub(super) use self::stops::NodeEnds;
 use self::stops::Stops;
 use self::triggers::CallTriggers;
 use super::assertions::Channels;

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Omission;
@@ -15,7 +16,17 @@ use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::server::crash::Occasion;
-use crate::server::ended_run::NodeEnds;
+
+/// How the processes of a node have ended in a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct NodeEnds {
+    /// The exits, stops and kills at which its status was examined. The final shutdown is one.
+    pub(crate) examined: u64,
+    /// The faults `stop` after which it exited in time.
+    pub(crate) graceful_stops: u64,
+    /// 1 if it was started as its new version.
+    pub(crate) upgrades: u64,
+}
 
 /// The graceful stops of a run.
 #[derive(Default)]
