@@ -80,14 +80,19 @@ pub(super) fn run_warm(
     let why = beginnings()
         .iter()
         .find_map(|it| Some(it.snapshot.get()?.as_ref().err()?.to_string()));
-    if let Some(why) = why.filter(|_| !stop()) {
+    let outcome = world.run_until(stop)?;
+
+    // A run that ends during its warm-up never reaches the moment of the snapshot.
+    if let (Some(why), Some(outcome)) = (why, &outcome)
+        && !why.ends_with(&outcome.ending.to_string())
+    {
         WARNING.call_once(|| {
             note(&format!(
                 "note: runs repeat their warm-up, which is slower ({why})"
             ))
         });
     }
-    world.run_until(stop)
+    Ok(outcome)
 }
 
 /// Runs a world with a script, whose second part may arrive later.

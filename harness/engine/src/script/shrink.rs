@@ -352,9 +352,11 @@ impl Shrinker<'_> {
                 continue;
             };
             let thread = client as usize % threads;
+            // The operations that test recovery are not in the script.
+            let function = history.function(operation.function);
             let is_own = |part: &Part| {
                 part.operation()
-                    .is_some_and(|it| it.thread % threads == thread)
+                    .is_some_and(|it| it.thread % threads == thread && it.function == function)
             };
             if let Some(skipped) = failing.parts[next[thread]..].iter().position(is_own) {
                 next[thread] += skipped + 1;
