@@ -19,6 +19,9 @@ use super::recording::{REGRESSION_FILE, subfolders};
 /// The file in a failure's folder with the path of the regression file that its test reads.
 const DESTINATION_FILE: &str = "regression-path.txt";
 
+/// The file in the folder of a kept failure's run with its entry, once the faults that it needs are known.
+pub(super) const REFINED_FILE: &str = "regression-refined.txt";
+
 const HELP: Help = Help {
     examples: &[
         ("tribunal keep", "keep the latest run's failures as tests"),

@@ -6,8 +6,9 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use tribunal_engine::regression::{Regression, Standing, file};
 
+use super::REFINED_FILE;
 use crate::cli::again;
-use crate::cli::recording::{REGRESSION_FILE, read_json, subfolders};
+use crate::cli::recording::{read_json, subfolders};
 
 /// The number of runs near an entry. The first is its exact run, which usually fails.
 const RUNS: usize = 4;
@@ -65,12 +66,7 @@ pub(super) fn run(
         )
     })?;
 
-    let stored = standing.logs.as_ref().map(|it| it.join(REGRESSION_FILE));
-    let has_needs = |path: &Path| {
-        finds_needs && file::read(path).is_ok_and(|it| it.iter().any(|it| it.needs.is_some()))
-    };
-    let refined = stored
-        .filter(|it| has_needs(it))
-        .and_then(|it| fs::read_to_string(it).ok());
+    let stored = standing.logs.as_ref().map(|it| it.join(REFINED_FILE));
+    let refined = stored.and_then(|it| fs::read_to_string(it).ok());
     Ok(Trial { standing, refined })
 }

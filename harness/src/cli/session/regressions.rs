@@ -15,7 +15,7 @@ use tribunal_engine::regression::{
 use tribunal_engine::script::{Layout, Script, search_near};
 use tribunal_engine::subject::{Repeat, Subject};
 use tribunal_histories::History;
-use tribunal_report::directory::kept;
+use tribunal_report::directory::{kept, write_text};
 use tribunal_report::exit::Failure;
 use tribunal_report::progress::{Progress, note};
 
@@ -23,7 +23,7 @@ use super::fit::{Audited, Fit, Obstacle, fit, setup_of};
 use crate::cli::again;
 use crate::cli::answer::AnswerArgs;
 use crate::cli::interrupt::interrupted;
-use crate::cli::keep::Keepable;
+use crate::cli::keep::{Keepable, REFINED_FILE};
 use crate::cli::recording::KEPT;
 
 /// The extensions of subject files and Compose files.
@@ -204,8 +204,8 @@ impl Regressions {
                         &mut standing,
                         investigate,
                     )?;
-                    if let Some(caveat) =
-                        caveat.filter(|_| standing.state < State::FailsDifferently)
+                    if let Some(caveat) = caveat
+                        && standing.state < State::FailsDifferently
                     {
                         caveat.record(&mut standing);
                     }
@@ -267,10 +267,12 @@ impl Regressions {
         let count = answer.regressions.nearby_runs.into();
         let (run, script) = repeat((entry, script), subject, count, standing);
         let is_refined = answer.regressions.replaying && answer.shrink != Effort::Off;
-        let refined = script
-            .as_ref()
-            .filter(|_| is_refined && entry.needs.is_none() && entry.accepted.is_none())
-            .and_then(|script| self.with_needs(entry, subject, &run, script));
+        let refined = match &script {
+            Some(script) if is_refined && entry.needs.is_none() && entry.accepted.is_none() => {
+                self.with_needs(entry, subject, &run, script)
+            }
+            _ => None,
+        };
         let recording = subject
             .artifacts(&run)
             .recording
@@ -300,10 +302,11 @@ impl Regressions {
             if fs::rename(&recording, &folder).is_err() {
                 kept(fs::remove_dir_all(&recording));
             }
-            kept(
-                self.keepable(refined.as_ref().unwrap_or(entry), &History::default())
-                    .write(&folder),
-            );
+            kept(self.keepable(entry, &History::default()).write(&folder));
+            if let Some(refined) = refined {
+                let text = file::render(&refined, &History::default());
+                kept(write_text(&folder.join(REFINED_FILE), &text));
+            }
             if let Some(shrunk) = finding
                 .as_mut()
                 .and_then(|it| it.shrinking.as_mut()?.run.as_mut())

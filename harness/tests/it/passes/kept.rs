@@ -77,13 +77,14 @@ fn a_kept_failure_follows_a_new_name_a_new_service_and_other_clients() {
     place.write("app.toml", LEDGER.replace("[group.ledger]", proxy));
     place.run_all(
         "1 audit app.toml --runs 0 --clients 1 => still fails
-        0 audit app.toml --runs 0 --clients 3 --set lose=0 => no longer fails
+        0 audit app.toml --runs 0 --clients 3 --faults kill --set lose=0 => no longer fails
         0 audit app.toml --seeds 0..1 --faults none => skipped, because it needs the fault",
     );
 
-    let (without_helpers, _) = LEDGER.split_once("[group.indexer]").unwrap();
-    place.write("app.toml", without_helpers);
-    place.run_all("2 audit app.toml --runs 0 => the node n2 of `indexer`");
+    let (before, indexer) = LEDGER.split_once("[group.indexer]").unwrap();
+    let (_, after) = indexer.split_once("\n\n").unwrap();
+    place.write("app.toml", format!("{before}{after}"));
+    place.run_all("2 audit app.toml --runs 0 => the node n1 of `indexer`");
 }
 
 #[needs(python3, ptrace)]
