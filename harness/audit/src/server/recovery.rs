@@ -24,8 +24,9 @@ use super::codec::{CRASH, is_read};
 /// The longest wait for a node that refuses requests while others serve. It may have become a standby.
 pub(super) const REFUSAL_MAX_US: u64 = 30_000_000;
 
-/// The time that probes get even if the final reads have used up the limit.
-const PROBING_MIN_US: u64 = 15_000_000;
+/// The time that probes or final operations get even if the limit was used up before they began. Their first attempt may
+/// meet a stale connection.
+pub(super) const GRACE_US: u64 = 15_000_000;
 
 /// The shortest and the longest pause between two rounds of requests.
 const PAUSE_US: (u64, u64) = (500_000, 10_000_000);
@@ -105,7 +106,7 @@ impl Recovery {
         let (Some(limit_us), []) = (self.patience.probes_us, &*self.hung) else {
             return false;
         };
-        let earliest_us = now_us + limit_us.min(PROBING_MIN_US);
+        let earliest_us = now_us + limit_us.min(GRACE_US);
         self.kinds.deadline_us = Some(earliest_us.max(self.since_us + limit_us));
         self.probing_us = now_us..u64::MAX;
         self.has_read_first = !self.finals.is_empty();
@@ -120,6 +121,11 @@ impl Recovery {
         // If the probes have succeeded in time, they take none from the final operations.
         if !self.kinds.is_late(now_us) {
             self.since_us += now_us - self.probing_us.start;
+        } else if let Some(limit_us) = self.patience.finals_us
+            && !self.answers.serving.is_empty()
+        {
+            let earliest_us = (now_us + GRACE_US).saturating_sub(limit_us);
+            self.since_us = self.since_us.max(earliest_us.min(now_us));
         }
     }
 

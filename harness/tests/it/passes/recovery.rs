@@ -41,6 +41,7 @@ while read -r line; do
     [ -e restarted ] && how=$2 || how=none
     [ "$how" != forget ] || [ -e forgot ] || { : > forgot; echo null > value; }
     [ -e value ] && read -r value < value || value=null
+    [ "$how" != stale ] || [ -e failed ] || { : > failed; echo '{"type": "fail"}'; continue; }
     case $how$line in
         hang*write*) ;;
         refuse*write* | refuse*generate*) echo '{"type": "fail", "error": "read-only"}' ;;
@@ -88,6 +89,14 @@ fn a_register_is_read_before_and_after_the_new_writes() {
     register("").run_all(&format!(
         "1 {audit} --set how=forget
          1 {audit} --set how=ignore"
+    ));
+}
+
+#[needs(ptrace)]
+#[test]
+fn one_failure_after_a_long_pause_is_no_hang() {
+    register("settle_ms = 5000").run_all(&format!(
+        "0 {AUDIT} --virtual-time -w register --set how=stale"
     ));
 }
 
