@@ -45,7 +45,7 @@ scaffolds       audits     20       the Go, Java, Python and Rust projects of `t
 corpus          audits     10       that a search finds planted bugs on any number of threads, and passes its corpus on
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
-matrix          tests      60       the slow cells of the fault matrix
+matrix          tests      60       the slow cells of the fault matrix, and its product with other features
 matrix-fuse     tests      20       its disk faults in real time
 random          tests      60       property tests with more cases and a new seed
 specifications  tests      60       exploration against the state counts of TLA+ specifications

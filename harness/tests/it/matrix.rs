@@ -10,9 +10,12 @@
 //! | `night` | runs in `ci/nightly.sh` |
 //! | `fuse` | the same, and needs `/dev/fuse` |
 //! | `no` | the fault is not supported, so it must be refused |
+//!
+//! [`product`] has a second table, which wraps the broken servers in other features.
 
 mod cell;
 mod completeness;
+mod product;
 mod subjects;
 mod table;
 
