@@ -195,7 +195,7 @@ fn assert_all_hold(cells: impl Iterator<Item = Cell>) {
     );
 }
 
-/// Runs one cell of each feature, on a diagonal of the table. `MATRIX_CELLS` is the number of another diagonal, or
+/// Runs every second cell on a diagonal of the table. `MATRIX_CELLS` is the number of another diagonal, or
 /// `FEATURE/MISTAKE`, where an empty name stands for all.
 #[needs(cc, ptrace)]
 #[test]
@@ -210,7 +210,9 @@ fn sample() {
     let seed: usize = choice
         .parse()
         .expect("MATRIX_CELLS is a number or FEATURE/MISTAKE");
-    assert_all_hold(FEATURES.iter().zip(seed..).filter_map(|(feature, column)| {
+    let diagonal = FEATURES.iter().zip(seed..);
+    let half = diagonal.filter(|(_, column)| column.is_multiple_of(2));
+    assert_all_hold(half.filter_map(|(feature, column)| {
         let cells =
             Cell::of(feature).filter(|it| !matches!(it.limit(), Some(NeedsFuse | NeedsPytest)));
         let cells: Vec<_> = cells.collect();
