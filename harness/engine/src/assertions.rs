@@ -7,13 +7,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::coverage::{Gap, Topic};
-
 /// The beginning of the name of the violation, if an assertion or a test command has failed.
 pub const VIOLATED: &str = "assertion: ";
-
-/// The most assertions that a doubt names.
-const NAMED_MAX: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum AssertionKind {
@@ -62,13 +57,18 @@ impl Assertion {
         !self.kind.is_goal() && self.did_not_hold.runs > 0
     }
 
-    /// Returns whether it has to hold in some run, and never did.
-    pub fn is_missed(&self) -> bool {
+    /// Returns whether it has to hold in some run. One that has failed is a violation instead.
+    pub(crate) fn is_due(&self) -> bool {
         let is_optional = matches!(
             self.kind,
             AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable
         );
-        !is_optional && self.held.runs == 0 && !self.has_failed()
+        !is_optional && !self.has_failed()
+    }
+
+    /// Returns whether it has to hold in some run, and never did.
+    pub fn is_missed(&self) -> bool {
+        self.is_due() && self.held.runs == 0
     }
 
     /// Returns the seed of a run that shows its result.
@@ -147,25 +147,6 @@ impl Assertions {
             }
         }
     }
-
-    /// Returns the gap that the missed assertions leave, if there are any.
-    pub(crate) fn gap(&self) -> Option<Gap> {
-        let missed: Vec<_> = self.iter().filter(|it| it.is_missed()).collect();
-        let names: Vec<_> = missed
-            .iter()
-            .take(NAMED_MAX)
-            .map(|it| format!("“{}”", it.message))
-            .collect();
-        let more = match missed.len().checked_sub(NAMED_MAX) {
-            Some(more @ 1..) => format!(" and {more} more"),
-            _ => String::new(),
-        };
-        let text = format!(
-            "{}{more} never held: run longer, or with other faults",
-            names.join(", ")
-        );
-        (!missed.is_empty()).then(|| Gap::new(Topic::Operations, text))
-    }
 }
 
 #[cfg(test)]
@@ -181,18 +162,13 @@ mod tests {
         };
         let mut sum = Assertions::default();
         sum.add_run(1, &run(false));
-        assert!(
-            sum.gap()
-                .unwrap()
-                .text
-                .starts_with("“a snapshot” never held")
-        );
+        assert!(sum.0[0].is_missed());
 
         sum.add_run(9, &run(true));
         sum.add_run(4, &run(true));
         assert_eq!(
-            (sum.gap(), sum.0[0].held.runs, sum.0[0].example()),
-            (None, 2, Some(4))
+            (sum.0[0].is_missed(), sum.0[0].held.runs, sum.0[0].example()),
+            (false, 2, Some(4))
         );
     }
 }

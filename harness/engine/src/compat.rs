@@ -3,6 +3,7 @@
 pub(crate) mod aliases;
 pub mod experiment;
 pub mod finding;
+pub(crate) mod gaps;
 mod nemesis;
 pub mod sweep;
 pub mod table;

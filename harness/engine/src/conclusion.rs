@@ -1,9 +1,11 @@
 //! The conclusion of a sweep: its verdict, and the one set of rules for what a valid verdict requires.
 //!
-//! For example, 200 runs of a register found no violation, but no `cas` ever succeeded. That is a [`Doubt`], so the
-//! verdict is unknown. A violation is always invalid, whatever else was not tested.
+//! For example, 200 runs of a register found no violation, but no `cas` ever succeeded. That leaves an
+//! [obligation](crate::obligation) open, which is a [`Doubt`], so the verdict is unknown.
+//! A violation is always invalid, whatever else was not tested.
 
 mod doubt;
+pub mod ledger;
 
 use std::time::Duration;
 
@@ -13,7 +15,9 @@ use tribunal_histories::SortedSet;
 pub use doubt::{Decision, Doubt, Pass, decide};
 
 use crate::coverage::Topic;
+use crate::evidence::Evidence;
 use crate::judge::{LINEARIZABILITY, violated_by};
+use crate::obligation::{Need, Row, Unmet};
 use crate::regression::Standing;
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, runs_per_seed};
@@ -27,7 +31,9 @@ const MANY_RUNS: u64 = 50;
 pub struct Conclusion {
     /// The verdict, and what limits it.
     pub decision: Decision,
-    /// The properties and probes that no run exercised, whether or not that was required.
+    /// The obligations of the test, each with its count. They are incomplete unless all runs are valid.
+    pub ledger: Vec<Row>,
+    /// The open obligations that only `-v` lists, and the cluster properties and probes that no run exercised.
     pub untested: Vec<Doubt>,
     /// Operations that the system always rejected. The verdict says nothing about them.
     pub refused: SortedSet<&'static str>,
@@ -52,6 +58,8 @@ pub struct Conclusion {
 pub struct Expectations<'a> {
     /// The number of runs that were requested, unless it depends on the time.
     pub runs: Option<u64>,
+    /// Further obligations, which the caller has counted.
+    pub rows: &'a [Row],
     /// Topics of which coverage may be missing.
     pub accept_untested: &'a [Topic],
 }
@@ -72,29 +80,49 @@ impl Conclusion {
             .cloned()
             .collect();
 
-        let mut doubts = Vec::from_iter(doubt::incomplete(&totals, finish, expected.runs));
+        let found = totals.answer();
+        let mut doubts = Vec::new();
+        if finish == Finish::Interrupted {
+            doubts.push(Doubt::Interrupted {
+                done: totals.runs,
+                requested: expected.runs,
+            });
+        }
+        let mut rows = Vec::from_iter(ledger::of_runs(&totals, finish, expected.runs));
+        rows.extend_from_slice(expected.rows);
+        doubts.extend(Doubt::among(&rows));
         doubts.extend(doubt::undecided(&totals));
 
-        if totals.answer() != Answer::Invalid {
-            doubts.extend(doubt::omissions(&all, &totals.evidence, totals.answer()));
+        // A run without a verdict explains whatever else is missing, and a violation makes it irrelevant.
+        let mut of_runs = Vec::new();
+        if found == Answer::Valid {
+            of_runs = ledger::of_sweep(subjects, &all, &totals);
         }
-        if totals.answer() == Answer::Valid {
-            doubts.extend(doubt::gaps(subjects, &all, &totals));
-        }
-        if totals.answer() != Answer::Invalid {
-            doubts.extend(totals.evidence.assertions.gap().map(Doubt::Gap));
+        if found != Answer::Invalid {
+            let mut omissions = totals.evidence.omissions.clone();
+            omissions.extend(all.iter().flat_map(|it| it.omissions.clone()));
+            doubts.extend(omissions.into_iter().map(Doubt::Omitted));
+            of_runs.extend(ledger::of_assertions(&totals.evidence));
         }
 
-        let mut untested = Vec::new();
+        let mut properties = Vec::new();
         if all.iter().any(|subject| subject.requires_coverage) {
-            untested = doubt::untested(&fixed, &totals);
-            doubts.extend(untested.iter().cloned());
+            properties = ledger::of_properties(&fixed, &totals, Need::Required);
         } else if totals.runs >= MANY_RUNS * fixed.len() as u64 {
-            untested = doubt::untested(&fixed, &totals);
+            properties = ledger::of_properties(&fixed, &totals, Need::Listed);
         }
+        doubts.extend(Doubt::among(of_runs.iter().chain(&properties)));
+
+        // Only a few seeds draw each sampled subject, so what those lack is not worth a line.
+        let listed = of_runs
+            .iter()
+            .filter(|row| row.need == Need::Listed && fixed.len() == all.len());
+        let untested = Unmet::among(properties.iter().chain(listed));
+        let untested = untested.into_iter().map(Doubt::Unmet).collect();
 
         Self {
-            decision: decide(totals.answer(), doubts, expected.accept_untested),
+            decision: decide(found, doubts, expected.accept_untested),
+            ledger: [rows, of_runs, properties].concat(),
             untested,
             refused: refused(&all, &totals),
             subjects: fixed,
@@ -111,7 +139,8 @@ impl Conclusion {
 
     /// Lets the kept failures count too. Unless it `has_swept`, a test rests on them alone.
     pub fn add_standings(&mut self, standings: &[Standing], has_swept: bool, accepted: &[Topic]) {
-        let mut doubts = Vec::from_iter(standings.iter().filter_map(doubt::of_kept));
+        let mut rows = Vec::from_iter(standings.iter().filter_map(ledger::of_kept));
+        let mut doubts = Doubt::among(&rows);
         let mut answer = Answer::Valid;
         if has_swept {
             doubts.append(&mut self.decision.doubts);
@@ -127,11 +156,15 @@ impl Conclusion {
             answer = Answer::Invalid;
         }
         if answer != Answer::Invalid {
-            let mut omitted = doubt::omissions_of_kept(standings);
+            let evidence = evidence_of_passing(standings);
+            let of_runs = ledger::of_evidence(&[], &evidence);
+            let mut omitted = Vec::from_iter(evidence.omissions.into_iter().map(Doubt::Omitted));
+            omitted.extend(Doubt::among(&of_runs));
             omitted.retain(|new| !doubts.iter().any(|known| known.is_like(new)));
             doubts.append(&mut omitted);
         }
 
+        self.ledger.append(&mut rows);
         self.kept = standings.len();
         self.decision = decide(answer, doubts, accepted);
     }
@@ -164,6 +197,17 @@ impl Conclusion {
         plain.dedup();
         plain
     }
+}
+
+/// Adds up the evidence of the kept failures that no longer fail.
+fn evidence_of_passing(standings: &[Standing]) -> Evidence {
+    let mut evidence = Evidence::default();
+    for kept in standings {
+        if kept.accepted.is_none() && kept.has_verdict() && !kept.fails_test() {
+            evidence.add(&kept.evidence);
+        }
+    }
+    evidence
 }
 
 fn refused(subjects: &[Description], totals: &Totals) -> SortedSet<&'static str> {

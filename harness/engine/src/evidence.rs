@@ -14,6 +14,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::omission::Omission;
 use crate::assertions::Assertions;
+use crate::obligation::Counts;
 
 /// Something that faults have done, or that they could act on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -50,6 +51,9 @@ pub enum Effect {
 pub struct Evidence {
     /// How often each effect occurred. An effect that the subject does not measure has no entry.
     pub effects: SortedMap<Effect, u64>,
+    /// The counts for obligations that the other fields do not cover.
+    #[serde(default)]
+    pub counts: Counts,
     /// What was left out.
     pub omissions: SortedSet<Omission>,
     /// The results of the assertions inside the system.
@@ -91,10 +95,13 @@ impl Evidence {
         self.assertions.add_run(seed, &run.assertions);
     }
 
-    /// Adds the effects and omissions of a run, or of a part of one.
+    /// Adds the effects, counts and omissions of a run, or of a part of one.
     pub fn add(&mut self, run: &Self) {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
+        }
+        for (obligation, count) in run.counts.iter() {
+            self.counts.add(obligation.clone(), count);
         }
         self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {

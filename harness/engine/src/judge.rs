@@ -19,6 +19,10 @@ pub use crate::coverage::Operations;
 /// The name of the violation if a cluster does not answer in time.
 pub const LIVENESS: &str = "liveness";
 
+/// The name of the part of a verdict that says that all cluster properties hold.
+#[doc(hidden)]
+pub const CLUSTER_PROPERTIES: &str = "properties";
+
 /// The name of the part of a verdict that has its signature.
 pub(crate) const SIGNATURE: &str = "signature";
 
@@ -172,7 +176,7 @@ impl Judged {
         let verdict = monitor.map(|monitor| match violation {
             Some(violation) => broken(violation, monitor.observations()),
             None => holds(
-                "properties",
+                CLUSTER_PROPERTIES,
                 "every cluster property holds",
                 monitor.observations(),
             ),

@@ -26,6 +26,7 @@ pub mod judge;
 pub mod memory;
 pub mod moment;
 pub mod nemesis;
+pub mod obligation;
 pub mod orchestrator;
 pub mod quantity;
 pub mod regression;

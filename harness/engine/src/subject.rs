@@ -22,6 +22,7 @@ use crate::evidence::{Evidence, Omission};
 use crate::guide::{Corpus, Feedback};
 use crate::judge::Outcomes;
 use crate::nemesis::Fault;
+use crate::obligation::{Need, Obligation};
 use crate::script::Scripted;
 use crate::steps::Steps;
 use crate::workload;
@@ -198,10 +199,8 @@ pub struct Description {
     pub checks_liveness: bool,
     /// What a valid verdict claims, if the clients' history is not checked.
     pub claim: Option<&'static str>,
-    /// Properties of the user that must have something to check in some run.
-    pub required_properties: Vec<&'static str>,
-    /// Probes that some run must hit.
-    pub required_probes: Vec<&'static str>,
+    /// What the runs must show in addition to the `demands`.
+    pub obligations: Vec<(Obligation, Need)>,
     /// Probes that some run must hit, but only in a sweep of thousands of runs.
     pub rare_probes: &'static [&'static str],
     /// True if every property and every probe of the workload must be exercised.
@@ -227,8 +226,7 @@ impl Description {
             properties: &[],
             checks_liveness: false,
             claim: None,
-            required_properties: Vec::new(),
-            required_probes: Vec::new(),
+            obligations: Vec::new(),
             rare_probes: &[],
             requires_coverage: false,
             affinity: None,

@@ -235,16 +235,25 @@ impl Totals {
 
     /// Returns whether a run has exercised the cluster property with this code.
     pub fn has_exercised(&self, property: &str) -> bool {
-        self.exercised.get(property).is_some_and(|count| *count > 0)
+        self.exercises(property) > 0
+    }
+
+    pub(crate) fn exercises(&self, property: &str) -> u64 {
+        self.exercised.get(property).copied().unwrap_or(0)
     }
 
     /// Returns whether a run has hit a probe of the subject or of a workload.
     pub fn has_hit(&self, probe: &str) -> bool {
-        self.notes.get(probe).is_some_and(|runs| *runs > 0)
-            || self
-                .probes
-                .iter()
-                .any(|((_, name), runs)| *name == probe && *runs > 0)
+        self.hits(probe) > 0
+    }
+
+    /// Counts the runs that have hit a probe.
+    pub(crate) fn hits(&self, probe: &str) -> u64 {
+        let of_workloads = self.probes.iter().filter(|it| it.0.1 == probe);
+        of_workloads
+            .map(|it| it.1)
+            .chain(self.notes.get(probe))
+            .sum()
     }
 
     fn add_probes(&mut self, subject: &Description, seen: &SortedMap<&'static str, u64>) {

@@ -5,9 +5,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tribunal_engine::anomaly::{decisive, involved};
 use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
-use tribunal_engine::evidence::Omission;
 use tribunal_engine::finding::{Finding, Replay};
 use tribunal_engine::guide::Searched;
+use tribunal_engine::obligation::{Cause, Obligation, Unmet};
 
 use crate::explanation::{Explanation, replay_command};
 use crate::summary;
@@ -36,6 +36,7 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "reasons": Vec::from_iter(decision.doubts.iter().map(summary::reason)),
         "untested": Vec::from_iter(conclusion.untested.iter().chain(&decision.tolerated).map(untested)),
         "omissions": omissions(decision),
+        "obligations": conclusion.ledger,
         "effects": evidence.effects,
         "error_lines": evidence.error_lines,
         "refused": conclusion.refused,
@@ -75,21 +76,41 @@ pub fn limits(decision: &Decision) -> Value {
     })
 }
 
-fn omissions(decision: &Decision) -> Vec<&Omission> {
+fn omissions(decision: &Decision) -> Vec<Value> {
     let all = decision.doubts.iter().chain(&decision.tolerated);
     let omissions = all.filter_map(|doubt| match doubt {
-        Doubt::Omitted(omission) => Some(omission),
+        Doubt::Omitted(omission) => Some(json!(omission)),
+        Doubt::Unmet(unmet) => Some(as_omission(unmet)),
         _ => None,
     });
     omissions.collect()
 }
 
+/// Renders open obligations as an entry of `omissions`. Four of them have released kinds of their own.
+fn as_omission(unmet: &Unmet) -> Value {
+    let mut json = match (unmet.obligation(), &unmet.cause) {
+        (Obligation::DiskWrites, _) => json!({ "kind": "disk-unused" }),
+        (_, Cause::Events(events)) => json!({ "kind": "events-unused", "events": events }),
+        (_, Cause::TriggerNotReached) => {
+            json!({ "kind": "trigger-not-reached", "id": unmet.names() })
+        }
+        (_, Cause::NotRecovered(node)) => {
+            json!({ "kind": "node-not-recovered", "id": unmet.names(), "node": node })
+        }
+        _ => json!({ "kind": "unmet" }),
+    };
+    json["unmet"] = json!(unmet);
+    json
+}
+
 /// Programs identify a property by its code.
 fn untested(doubt: &Doubt) -> String {
-    match doubt {
-        Doubt::PropertyNotTested { id, .. } => (*id).to_owned(),
-        _ => summary::untested(doubt),
+    if let Doubt::Unmet(unmet) = doubt
+        && let Obligation::ClusterProperty { id, .. } = unmet.obligation()
+    {
+        return id.clone();
     }
+    summary::untested(doubt)
 }
 
 /// Renders a finding whose files are in `folder`.

@@ -5,9 +5,10 @@ pub mod deep;
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::conclusion::Doubt;
-use tribunal_engine::coverage::{Gap, Topic};
+use tribunal_engine::conclusion::ledger;
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::judge::LINEARIZABILITY;
+use tribunal_engine::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::quantity::counted;
 use tribunal_exploration::{
     Budget, Cut, Found, Limits, Progress, QuestionError, Reductions, SearchConfig, SearchDetails,
@@ -155,13 +156,15 @@ pub fn gap(has_judged: bool, silent: &[String]) -> Option<Cut> {
 
 /// Returns the doubt for a cut, which `why` describes. Only that of a search which visited every state can be accepted.
 pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
-    match cut {
-        Cut::Unjudged | Cut::Unanswered(_) => Doubt::Gap(Gap {
-            topic: Topic::Operations,
-            text: why,
-        }),
-        _ => Doubt::Incomplete(why),
-    }
+    let obligation = match cut {
+        Cut::Unjudged => Obligation::Success,
+        Cut::Unanswered(operations) => Obligation::Operation {
+            workload: "explore".to_owned(),
+            any_of: operations.clone(),
+        },
+        _ => return Doubt::Incomplete(why),
+    };
+    Doubt::Unmet(Unmet::new(obligation, Cause::Explained(why)))
 }
 
 /// Lists what a search has left out within its bounds.
@@ -172,20 +175,10 @@ pub fn omissions(details: &SearchDetails) -> Vec<Doubt> {
     let histories = details
         .are_histories_undecided
         .then_some(Omission::HistoriesUndecided);
-    let unused = details
-        .events
-        .as_ref()
-        .filter(|events| events.checks.is_empty());
-    let events = unused.map(|unused| Omission::EventsUnused {
-        events: unused.events.values().sum(),
-    });
+    let events = ledger::events::rows(details.events.as_ref(), []);
 
-    writes
-        .into_iter()
-        .chain(histories)
-        .chain(events)
-        .map(Doubt::Omitted)
-        .collect()
+    let omissions = writes.into_iter().chain(histories).map(Doubt::Omitted);
+    omissions.chain(Doubt::among(&events)).collect()
 }
 
 fn with_gaps(protocol: &dyn Implementation, mut found: Found) -> Found {

@@ -5,6 +5,7 @@ mod groups;
 mod investigation;
 mod observer;
 mod regressions;
+mod requested;
 mod status;
 
 use std::path::{Path, PathBuf};
@@ -15,11 +16,11 @@ use tribunal_checkers::Answer;
 use tribunal_engine::command::{of_trace, program, quoted};
 use tribunal_engine::conclusion::{Conclusion, Expectations};
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::guide::Searched;
+use tribunal_engine::guide::{Lineage, Searched};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::regression::{Excusing, Standing, State};
-use tribunal_engine::subject::{Sampling, Subject, erased};
+use tribunal_engine::subject::{Subject, erased};
 use tribunal_engine::sweep::{self, Finish, Options};
 use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
 use tribunal_report::event::{Event, EventLog, SCHEMA};
@@ -161,7 +162,7 @@ impl<'a> SweepCommand<'a> {
         (seeds, options): (&SeedArgs, &Options),
         observer: &mut Observer<'_>,
     ) -> anyhow::Result<Results> {
-        let (answer, requested) = (self.answer, requested_runs(subjects, seeds, options));
+        let (answer, requested) = (self.answer, requested::runs(subjects, seeds, options));
         let mut status = StatusFile::begin(self.directory(), what, requested, options);
         let investigate = &mut |subject: &dyn Subject, run| {
             investigation::investigate(answer, &mut status, subject, run, seeds.runs.is_some())
@@ -175,12 +176,16 @@ impl<'a> SweepCommand<'a> {
         }
 
         let mut progress = Progress::towards(requested.unwrap_or(0), answer.quiet);
+        let mut plain_runs = 0;
         let mut swept = sweep::sweep_within(
             subjects,
             options,
             &quota,
             &INTERRUPTED,
-            &mut |ended, totals| observer.observe(ended, totals, &mut self.events, &mut progress),
+            &mut |ended, totals| {
+                plain_runs += u64::from(Lineage::of(ended.run.seed).root == ended.run.seed);
+                observer.observe(ended, totals, &mut self.events, &mut progress)
+            },
         );
         progress.finish();
         self.events.flush();
@@ -210,6 +215,7 @@ impl<'a> SweepCommand<'a> {
 
         let expected = Expectations {
             runs: requested,
+            rows: &requested::rows(subjects, (seeds, options), &swept, plain_runs),
             accept_untested: &answer.accept_untested,
         };
         let (elapsed, has_swept) = (swept.elapsed + self.earlier, quota.runs != Some(0));
@@ -439,19 +445,6 @@ impl Results {
         }
         verdict
     }
-}
-
-/// Returns the number of runs, unless it is open: if the seeds have no end, if a default budget may end the sweep, or if
-/// a search adds runs.
-fn requested_runs(subjects: &[&dyn Subject], seeds: &SeedArgs, options: &Options) -> Option<u64> {
-    let range = &options.seeds;
-    let is_search = subjects
-        .iter()
-        .any(|subject| subject.describe().sampling == Sampling::Search);
-    let is_open = range.end == u64::MAX || options.budget != seeds.budget || is_search;
-    let runs = range.end.saturating_sub(range.start);
-    let of_range = (!is_open).then(|| runs.saturating_mul(sweep::runs_per_seed(subjects) as u64));
-    of_range.into_iter().chain(seeds.runs).min()
 }
 
 /// Returns the command that continues a sweep without failures.

@@ -10,7 +10,7 @@ use tribunal_histories::protocol_events::{Payload, Protocol};
 use tribunal_histories::{ByNode, NodeId, NodeSet};
 
 use super::context::{Checked, Context, Origin, Position, Problem, Witness, forget_below};
-use super::coverage::Unchecked;
+use super::coverage::SkippedCheck;
 use super::cursor::{Cursor, Predecessor};
 use super::diagram::Cell;
 use super::rules::TOTAL_ORDER;
@@ -111,7 +111,7 @@ impl Applied {
         cursor.apply(at, position);
 
         if self.is_forgotten(position) {
-            cx.unchecked.count(Unchecked::ForgottenEntries);
+            cx.unchecked.count(SkippedCheck::ForgottenEntries);
             return Ok(());
         }
         let is_new = self.record(cx, at, position, value, predecessor)?;
@@ -123,10 +123,10 @@ impl Applied {
                 }
             }
             Predecessor::BeforeSnapshot(from) if self.between(from, position).is_some() => {
-                cx.unchecked.count(Unchecked::SkippedEntries);
+                cx.unchecked.count(SkippedCheck::SkippedEntries);
             }
             Predecessor::BeforeRestart(from) if self.between(from, position).is_some() => {
-                cx.unchecked.count(Unchecked::ResumedEntries);
+                cx.unchecked.count(SkippedCheck::ResumedEntries);
             }
             _ => {}
         }
@@ -138,9 +138,9 @@ impl Applied {
                     return self.skipped(cx, (*next, by.0), (position, at));
                 }
                 _ if entry.resumes.is_some_and(|from| from < position) => {
-                    cx.unchecked.count(Unchecked::ResumedEntries);
+                    cx.unchecked.count(SkippedCheck::ResumedEntries);
                 }
-                None if !reports_snapshots => cx.unchecked.count(Unchecked::SkippedEntries),
+                None if !reports_snapshots => cx.unchecked.count(SkippedCheck::SkippedEntries),
                 _ => {}
             }
         }

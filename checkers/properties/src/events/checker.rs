@@ -7,7 +7,7 @@ use tribunal_histories::protocol_events::{NodeNames, Protocol, ProtocolEvent};
 use tribunal_histories::{Digest, NODES_MAX, NodeId, NodeSet};
 
 use super::context::{Checked, Context, Origin, Position, Problem};
-use super::coverage::{EventCoverage, Unchecked};
+use super::coverage::{EventCoverage, SkippedCheck};
 use super::diagram::LogDiagram;
 use super::family::{Action, Family, action_of};
 use super::rules::rules;
@@ -165,7 +165,7 @@ impl EventChecker {
             && !progress.reports_starts
             && family.applied.is_repeated(at.node, position)
         {
-            cx.unchecked.count(Unchecked::RepeatedEntries);
+            cx.unchecked.count(SkippedCheck::RepeatedEntries);
             family.restart(cx, at.node, false);
         }
 
@@ -199,7 +199,7 @@ impl EventChecker {
     /// Records that events of a node are missing. Its state is then unknown, as after a start.
     pub(super) fn lose_events(&mut self, node: NodeId) {
         let Details { cx, nodes, .. } = &mut self.details.0;
-        cx.unchecked.count(Unchecked::LostLines);
+        cx.unchecked.count(SkippedCheck::LostLines);
         let Some(progress) = nodes.get_mut(node.index()) else {
             return;
         };
@@ -393,6 +393,7 @@ impl EventChecker {
             protocol: self.family.as_ref()?.protocol,
             has_clock: cx.has_clock,
             nodes: self.active.len(),
+            reporting: self.active.iter().map(|node| cx.name(node)).collect(),
             events: cx.events.to_map(),
             checks: cx.checks.to_map(),
             unchecked: cx.unchecked.to_map(),

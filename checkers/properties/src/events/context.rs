@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tribunal_histories::protocol_events::NodeNames;
 use tribunal_histories::{NodeId, NodeSet, Zxid};
 
-use super::coverage::{Counters, Unchecked};
+use super::coverage::{Counters, SkippedCheck};
 use super::diagram::Cell;
 use crate::{DiagnosticOnly, PropertyInfo};
 
@@ -134,7 +134,7 @@ pub(super) struct Context {
     pub(super) names: Arc<NodeNames>,
     pub(super) events: Counters<&'static str>,
     pub(super) checks: Counters<&'static str>,
-    pub(super) unchecked: Counters<Unchecked>,
+    pub(super) unchecked: Counters<SkippedCheck>,
 }
 
 impl Context {

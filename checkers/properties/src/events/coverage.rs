@@ -1,16 +1,16 @@
 //! What the events of one or more runs have checked, and what they could not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::protocol_events::Protocol;
 
 use super::rules::{Rule, rules};
 
-/// Something that the events did not allow to be checked.
+/// Why the events did not allow a check. It leaves the obligation of its [properties](Self::properties) open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Unchecked {
+pub enum SkippedCheck {
     /// A node that reports no snapshots skipped entries, so it may have installed one.
     SkippedEntries,
     /// A node that reports no starts applied an entry again, so it may have restarted.
@@ -37,6 +37,39 @@ pub enum Unchecked {
     UndumpedNodes,
 }
 
+impl SkippedCheck {
+    /// Returns the names of the properties that lack this check, the most affected first.
+    pub fn properties(self, protocol: Protocol) -> Vec<&'static str> {
+        let names: &[&str] = match self {
+            Self::SkippedEntries | Self::RepeatedEntries | Self::ResumedEntries => &["total-order"],
+            Self::MissingValues => &["log-matching"],
+            Self::UnreportedStepDowns => &["leader-append-only"],
+            Self::ChangedAcceptors => &["shows-safe-at", "learn-only-chosen"],
+            Self::ForgottenEntries => &[
+                "state-machine-safety",
+                "agreement",
+                "total-order",
+                "log-matching",
+            ],
+            Self::UnreportedLeaderLogs => &["leader-completeness"],
+            Self::UnorderedBallots => &["promise-kept", "shows-safe-at"],
+            Self::OwnQuorums => &["election-quorum", "commit-quorum", "current-term-commit"],
+            Self::LostLines | Self::UndumpedNodes => &[],
+        };
+        let exists = |name: &&str| {
+            rules(protocol)
+                .iter()
+                .any(|rule| rule.property.name == *name)
+        };
+        names.iter().copied().filter(exists).collect()
+    }
+
+    /// Returns whether an assumption took the place of the check. Otherwise the property was checked on less data.
+    pub fn may_hide_violation(self) -> bool {
+        !matches!(self, Self::MissingValues | Self::LostLines)
+    }
+}
+
 /// Counts of events and checks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventCoverage {
@@ -45,11 +78,14 @@ pub struct EventCoverage {
     pub has_clock: bool,
     /// The number of nodes that reported events.
     pub nodes: usize,
+    /// Their names.
+    #[serde(default)]
+    pub reporting: BTreeSet<String>,
     /// The number of events, by name.
     pub events: BTreeMap<String, u64>,
     /// The number of checks, by the name of the property.
     pub checks: BTreeMap<String, u64>,
-    pub unchecked: BTreeMap<Unchecked, u64>,
+    pub unchecked: BTreeMap<SkippedCheck, u64>,
 }
 
 impl EventCoverage {
@@ -63,6 +99,7 @@ impl EventCoverage {
 
         self.has_clock &= run.has_clock;
         self.nodes = self.nodes.max(run.nodes);
+        self.reporting.extend(run.reporting.iter().cloned());
         add_counts(&mut self.events, &run.events);
         add_counts(&mut self.checks, &run.checks);
         add_counts(&mut self.unchecked, &run.unchecked);
@@ -74,6 +111,17 @@ impl EventCoverage {
         rules(self.protocol)
             .iter()
             .map(move |rule| (rule, checks(rule).unwrap_or(0)))
+    }
+
+    /// Returns the rules that were checked, and for which no assumption took the place of a check.
+    pub fn verified(&self) -> impl Iterator<Item = &'static Rule> {
+        let assumed = self.unchecked.keys().filter(|why| why.may_hide_violation());
+        let assumed = Vec::from_iter(assumed.flat_map(|why| why.properties(self.protocol)));
+        let checked = self
+            .rules()
+            .filter(|(_, count)| *count > 0)
+            .map(|(rule, _)| rule);
+        checked.filter(move |rule| !assumed.contains(&rule.property.name))
     }
 
     /// Returns the fewest further events that would enable a rule.

@@ -9,7 +9,7 @@ use tribunal_histories::protocol_events::{Ballot, PaxosEvent, Payload};
 use tribunal_histories::{ByNode, NodeId, NodeSet, Role};
 
 use super::context::{Checked, Context, Origin, Problem, Witness, forget_below, position};
-use super::coverage::Unchecked;
+use super::coverage::SkippedCheck;
 use super::diagram::Cell;
 use crate::DiagnosticOnly;
 use crate::paxos::{agreement, learn_only_chosen, one_value_per_ballot, promise_kept, shows_safe};
@@ -79,7 +79,7 @@ fn is_below(cx: &mut Context, one: Ballot, other: Ballot) -> bool {
     let is_disputed =
         cx.has_named_ballots && one.0 == other.0 && one.1.to_string() > other.1.to_string();
     if is_disputed {
-        cx.unchecked.count(Unchecked::UnorderedBallots);
+        cx.unchecked.count(SkippedCheck::UnorderedBallots);
     }
     !is_disputed
 }
@@ -178,7 +178,7 @@ impl Paxos {
     fn stop_counting(&mut self, cx: &mut Context) {
         self.has_changed = true;
         if self.quorum.take().is_some() {
-            cx.unchecked.count(Unchecked::ChangedAcceptors);
+            cx.unchecked.count(SkippedCheck::ChangedAcceptors);
         }
     }
 
@@ -188,7 +188,7 @@ impl Paxos {
             PaxosEvent::Accept { slot, .. } | PaxosEvent::Learn { slot, .. }
                 if Some(slot) <= self.forgotten =>
             {
-                cx.unchecked.count(Unchecked::ForgottenEntries);
+                cx.unchecked.count(SkippedCheck::ForgottenEntries);
             }
             PaxosEvent::Accept {
                 slot,

@@ -9,7 +9,7 @@ use tribunal_histories::{NodeId, Zxid};
 
 use super::checker::EventChecker;
 use super::context::Origin;
-use super::coverage::Unchecked;
+use super::coverage::SkippedCheck;
 use super::family::{Action, action_of};
 use crate::Monitor;
 
@@ -82,6 +82,11 @@ impl EventReader {
 
     pub fn monitor(&self) -> &Monitor {
         &self.monitor
+    }
+
+    /// Returns the number of events in a source so far.
+    pub fn events(&self, source: usize) -> u64 {
+        self.sources[source].events
     }
 
     /// Returns whether there is a violation or an error, so that further lines cannot change the verdict.
@@ -194,7 +199,7 @@ impl EventReader {
                 .checker()
                 .context()
                 .unchecked
-                .count(Unchecked::LostLines),
+                .count(SkippedCheck::LostLines),
             Some((at, why)) => self.checker().reject(at, why),
             None => {}
         }
@@ -207,7 +212,7 @@ impl EventReader {
         );
         cx.has_named_ballots |= line.has_named_ballot;
         if line.has_own_quorum && !std::mem::replace(&mut cx.has_own_quorums, true) {
-            cx.unchecked.count(Unchecked::OwnQuorums);
+            cx.unchecked.count(SkippedCheck::OwnQuorums);
         }
         source.events += 1;
         source.position = source

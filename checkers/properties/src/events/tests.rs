@@ -127,11 +127,11 @@ fn assumptions_are_listed_in_every_order() {
     let cases = [
         (
             [all, "snapshot 0, apply 1 a, start, snapshot 1, apply 3 c"],
-            Some(Unchecked::ResumedEntries),
+            Some(SkippedCheck::ResumedEntries),
         ),
         (
             [all, "snapshot 0, apply 1 a, start, apply 3 c"],
-            Some(Unchecked::ResumedEntries),
+            Some(SkippedCheck::ResumedEntries),
         ),
         (
             [all, "snapshot 0, apply 1 a, start, snapshot 2, apply 3 c"],
@@ -143,7 +143,7 @@ fn assumptions_are_listed_in_every_order() {
         ),
         (
             [committed, "append 1 1 a, start, role 2 leader"],
-            Some(Unchecked::UnreportedLeaderLogs),
+            Some(SkippedCheck::UnreportedLeaderLogs),
         ),
         (
             [
@@ -154,7 +154,7 @@ fn assumptions_are_listed_in_every_order() {
         ),
         (
             [committed, r#"configuration ["n1","n2"] 1"#],
-            Some(Unchecked::OwnQuorums),
+            Some(SkippedCheck::OwnQuorums),
         ),
         ([committed, r#"configuration ["n1","n2"] 2"#], None),
     ];
@@ -224,7 +224,7 @@ fn memory_follows_the_live_logs() {
     assert!(checker.entries_in_memory() < RETAINED_ENTRIES + 1_000);
     let coverage = checker.coverage().unwrap();
     assert_eq!(coverage.checks["agreement"], last as u64 + 1);
-    assert_eq!(coverage.unchecked[&Unchecked::ForgottenEntries], 1);
+    assert_eq!(coverage.unchecked[&SkippedCheck::ForgottenEntries], 1);
 
     assert_eq!(
         result(&check_files(&[log(true), log(false) + &late])),

@@ -9,7 +9,9 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader, Unchecked};
+use tribunal_checkers::properties::events::{
+    EventChecker, EventCoverage, EventReader, SkippedCheck,
+};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::Judged;
@@ -84,7 +86,7 @@ impl JudgedEvents {
         {
             coverage
                 .unchecked
-                .insert(Unchecked::UndumpedNodes, nodes as u64);
+                .insert(SkippedCheck::UndumpedNodes, nodes as u64);
         }
     }
 

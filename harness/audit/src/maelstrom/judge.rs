@@ -7,6 +7,7 @@ use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, Operations, Outcomes, history_of};
+use tribunal_engine::obligation::Obligation;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Observed;
 use tribunal_engine::system::drive::Driven;
@@ -123,7 +124,16 @@ impl EndedRun {
             exercised: events::exercised(&self.evidence).collect(),
             simulated_us: self.took_us,
         };
-        Observed::new(outcomes, self.evidence)
+
+        // All nodes run the same program, so if one reports events, each must.
+        let mut evidence = self.evidence;
+        if evidence.events.is_some() {
+            for node in plan.world.config.members().all() {
+                let node = node.to_string();
+                evidence.counts.add(Obligation::NodeEvents { node }, 0);
+            }
+        }
+        Observed::new(outcomes, evidence)
     }
 }
 

@@ -12,6 +12,7 @@ use tribunal_engine::nemesis::{
     AllowedFaults, FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection,
     WITHOUT_COPIES,
 };
+use tribunal_engine::obligation::{Need, Obligation};
 use tribunal_engine::subject::Observed;
 use tribunal_engine::warm::WarmOptions;
 use tribunal_engine::workload;
@@ -185,6 +186,17 @@ impl Plan {
             known_leaders: is_for_leaders.then_some(remedy),
             ..Demands::of_simulation(self.world.codec.workload())
         }
+    }
+
+    /// Lists the obligations of the nodes that have clients.
+    pub(super) fn obligations(&self) -> Vec<(Obligation, Need)> {
+        let workload = || self.world.codec.workload().name.to_owned();
+        let nodes = NodeId::all(self.world.config.nodes.min(self.options.concurrency));
+        let nodes = nodes.map(|node| Obligation::Node {
+            workload: workload(),
+            node,
+        });
+        nodes.map(|it| (it, Need::Required)).collect()
     }
 
     /// Returns the name of a node, and where to find what it did in the run of a seed.

@@ -29,6 +29,7 @@ impl Subject for Plan {
         Description {
             has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
             omissions: self.omissions.clone(),
+            obligations: self.obligations(),
             affinity: Some(Affinity {
                 clients: self.options.concurrency,
                 nodes: self.world.config.nodes,

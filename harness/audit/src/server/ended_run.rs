@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Coverage;
-use tribunal_engine::evidence::Evidence;
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::guide::Feedback;
 use tribunal_engine::judge::RunStats;
+use tribunal_engine::obligation::Obligation;
 use tribunal_engine::system::drive::Driven;
 use tribunal_histories::{EventRecord, NodeId};
 
@@ -71,11 +72,21 @@ pub struct EndedRun {
 }
 
 impl EndedRun {
-    /// Fills in the violations if an earlier release has made the run.
-    pub(super) fn convert_earlier_format(&mut self) {
+    /// Fills in the violations and counts if an earlier release has made the run.
+    pub(super) fn convert_earlier_format(&mut self, nodes: usize) {
         if !self.ends.is_empty() {
             return;
         }
+
+        // It watched the same sources, but did not count them.
+        self.ends.resize_with(nodes, || NodeEnds {
+            examined: 1,
+            graceful_stops: 0,
+            upgrades: 0,
+        });
+        self.received.is_read = true;
+        let changes = self.evidence.effect(Effect::ChangesSeen).unwrap_or(0);
+        self.evidence.counts.add(Obligation::DiskWrites, changes);
 
         if let Some(crash) = self.earlier_crash.take() {
             self.violations

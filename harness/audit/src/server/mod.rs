@@ -17,6 +17,7 @@
     reason = "external programs run in real time"
 )]
 
+mod ablation;
 mod assertions;
 mod client;
 mod cluster;
@@ -40,6 +41,7 @@ mod violations;
 
 use tribunal_report::exit::Failure;
 
+pub use self::ablation::EvidenceSource;
 pub use self::client::{CLIENT, run_client};
 pub use self::earlier_faults::EarlierFaults;
 pub use self::failure::PROCESSES;

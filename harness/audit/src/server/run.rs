@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::generator::{phases, sleep};
+use tribunal_engine::generator::{phases, seq, sleep};
 use tribunal_engine::nemesis::Nemesis;
 use tribunal_engine::system::SystemUnderTest;
 use tribunal_engine::system::drive::{Options, drive};
 
+use super::ablation::EvidenceSource;
 use super::cluster::Cluster;
 use super::earlier_faults;
 use super::ended_run::EndedRun;
@@ -72,6 +73,9 @@ pub(super) fn make(
     cluster.recovery.lock().is_scripted =
         given_script(plan.time).is_some_and(|it| it.workload_until_us.is_none());
     options.final_generator = cluster.until_checkers_hold(options.final_generator);
+    if plan.without_evidence == Some(EvidenceSource::FinalOperations) {
+        options.final_generator = seq([]);
+    }
 
     let mut driven = drive(&mut cluster, options, stop);
     let folder = plan.directory.join(seed.to_string());

@@ -46,25 +46,11 @@ impl Subject for Plan {
             claim: (!self.has_clients()).then_some("all assertions hold"),
             has_faults: !matches!(self.nemesis, Selection::None),
             omissions: self.omissions.clone(),
-            required_probes: self
-                .settings
-                .output
-                .sometimes
-                .iter()
-                .map(|it| it.0)
-                .collect(),
+            obligations: self.obligations(),
             affinity: is_in_turn.then_some(Affinity {
                 clients: self.options.concurrency,
                 nodes: self.nodes,
             }),
-            required_properties: self
-                .settings
-                .output
-                .agree
-                .iter()
-                .map(|it| it.0)
-                .chain(self.settings.events.required.iter().copied())
-                .collect(),
             ..Description::new(SUBJECT, demands)
         }
     }

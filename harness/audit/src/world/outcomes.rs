@@ -12,6 +12,7 @@ use tribunal_engine::coverage::{Coverage, Topic};
 use tribunal_engine::evidence::{Evidence, Omission};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Operations, Outcomes, history_of};
+use tribunal_engine::obligation::{Cause, Obligation};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{Digest, EventRecord, History, SortedMap};
 
@@ -44,10 +45,20 @@ impl JudgedRun {
     /// Drops the doubts about missing operations and faults, which a shrunk run leaves out on purpose.
     pub(super) fn mark_shrunk(&mut self) {
         self.doubts.retain(|doubt| match doubt {
-            Doubt::Gap(gap) => gap.topic == Topic::Nodes,
-            Doubt::Omitted(Omission::ScheduleIncomplete { .. })
-            | Doubt::NoFaults
-            | Doubt::Unreached(_) => false,
+            Doubt::Unmet(unmet) => {
+                matches!(
+                    unmet.cause,
+                    Cause::Silent { .. } | Cause::Events(_) | Cause::Skipped { .. }
+                ) || matches!(
+                    unmet.obligation(),
+                    Obligation::Success
+                        | Obligation::ExitStatus { .. }
+                        | Obligation::Checker { .. }
+                        | Obligation::AssertionsRead
+                        | Obligation::DiskWrites
+                )
+            }
+            Doubt::Omitted(Omission::ScheduleIncomplete { .. }) => false,
             _ => true,
         });
     }

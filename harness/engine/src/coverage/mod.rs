@@ -11,24 +11,25 @@
 //! No operation is wrong, but the answer is Unknown: "no client of n3 succeeded after second 8".
 //!
 //! In simulations, audits and live clusters alike, the [`Orchestrator`](crate::orchestrator::Orchestrator) counts with
-//! a [`CoverageWatch`]. [`Totals`](crate::totals::Totals) adds up all seeds, and [`gaps`] lists what is missing.
+//! a [`CoverageWatch`]. [`Totals`](crate::totals::Totals) adds up all seeds, and the
+//! [ledger](crate::conclusion::ledger) lists what is missing.
 
-mod gaps;
+mod demands;
 mod operations;
 mod watch;
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, SortedMap, Value};
 
-pub use gaps::{Demands, DescribeNode, Gap, Topic};
-pub use gaps::{TRIES, outcomes};
-pub use operations::Operations;
+pub use demands::{Demands, DescribeNode, TRIES, Topic};
+pub use operations::{Operations, outcomes};
 pub(crate) use watch::CoverageWatch;
 
 pub use crate::workload::transactions::WRITING_TRANSACTION;
 
 #[expect(deprecated, reason = "a released path")]
 pub use crate::compat::aliases::Whereabouts;
+pub use crate::compat::gaps::Gap;
 
 /// What one run, or several, covered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,22 +57,22 @@ pub struct NodeCoverage {
     pub last: Operations,
     /// When the last successful one ended, in microseconds since the start of the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    succeeded_us: Option<u64>,
+    pub(crate) succeeded_us: Option<u64>,
     /// The error of the last operation that did not succeed.
     #[serde(default, skip_serializing_if = "Value::is_nil")]
-    error: Value,
+    pub(crate) error: Value,
     /// The run that shows best that the node does not answer, if there is one.
     #[serde(skip)]
-    silence: Option<Silence>,
+    pub(crate) silence: Option<Silence>,
 }
 
 /// A run in which no client of a node succeeded: after the faults or, if nobody asked then, in the whole run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Silence {
-    is_final: bool,
-    seed: u64,
+pub(crate) struct Silence {
+    pub(crate) is_final: bool,
+    pub(crate) seed: u64,
     /// When the last successful operation ended there, if there was one.
-    since_us: Option<u64>,
+    pub(crate) since_us: Option<u64>,
 }
 
 /// The faults of a kind.
@@ -142,7 +143,7 @@ impl Coverage {
     }
 
     /// Counts the operations of these names by outcome.
-    fn ended(&self, functions: &[&str]) -> Operations {
+    pub(crate) fn ended(&self, functions: &[&str]) -> Operations {
         let mut sum = Operations::default();
         let those = self.operations.iter();
         let those = those.filter(|(function, _)| functions.contains(function));

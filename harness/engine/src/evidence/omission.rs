@@ -14,8 +14,6 @@ pub enum Omission {
     DataOutsideDisk { node: String, file: String },
     /// A node wrote a file outside its disk, but is not known to depend on it.
     FileOutsideDisk { node: String, file: String },
-    /// There were power failures, but the disk model saw no change of a file.
-    DiskUnused,
     /// The disk model could not follow a change, and made everything before it durable.
     ChangeNotTracked { why: String },
     /// There were so many unsynced changes that the oldest became durable.
@@ -98,15 +96,9 @@ pub enum Omission {
     CatalogUnread { group: String },
     /// A file with assertions was overwritten, perhaps before it was read.
     AssertionsOverwritten,
-    /// Protocol events were reported or expected, but exercised no property.
-    EventsUnused { events: u64 },
     /// The recorded run violated liveness, which its steps cannot show.
     LivenessNotReplayed,
 
-    /// No run of a kept failure made the call at which its fault is aimed.
-    TriggerNotReached { id: String },
-    /// In a run of a kept failure, a node served no client after the faults.
-    NodeNotRecovered { id: String, node: String },
     /// An accepted failure of a node ended a run before its final checks.
     KnownFailureEndedRun,
     /// A checker could not judge a history without its accepted failures.
@@ -129,14 +121,12 @@ impl Omission {
     pub fn topic(&self) -> Option<Topic> {
         match self {
             Self::DataOutsideDisk { .. }
-            | Self::DiskUnused
             | Self::ChangeNotTracked { .. }
             | Self::SignalNotSent { .. }
             | Self::SharedMapping
             | Self::SharedVolumeSpared { .. }
-            | Self::TriggerNotReached { .. }
             | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
-            Self::FinalOperationFailed { .. } | Self::NodeNotRecovered { .. } => Some(Topic::Nodes),
+            Self::FinalOperationFailed { .. } => Some(Topic::Nodes),
             Self::OperationNotRecovered { .. } => Some(Topic::Nodes),
             Self::OperationNotRetried {
                 has_other_update, ..
@@ -145,9 +135,7 @@ impl Omission {
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
             Self::LivenessNotReplayed => Some(Topic::Nodes),
-            Self::PropertiesNotExercised { .. } | Self::EventsUnused { .. } => {
-                Some(Topic::Operations)
-            }
+            Self::PropertiesNotExercised { .. } => Some(Topic::Operations),
             Self::FileOutsideDisk { .. }
             | Self::WrittenBack
             | Self::CoarseSyncs

@@ -52,7 +52,8 @@ impl Family {
     }
 
     /// Returns whether some of its variants are power failures.
-    pub(crate) fn has_power_failures(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_power_failures(&self) -> bool {
         self.needs.contains(&Capability::Disk)
             && self.needs.contains(&Capability::Kill)
             && self.variants.iter().any(|variant| variant.name != "slow")

@@ -54,6 +54,7 @@ pub use packets::PacketFaults;
 pub use patience::RealTime;
 pub use scheduled::{ScheduledRound, Target};
 pub use scheduler::Nemesis;
+pub(crate) use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use triggers::{
     AllowedFaults, CallFilter, CallTrigger, Sites, StepTriggers, SystemCall, Trigger,

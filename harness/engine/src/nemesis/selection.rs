@@ -98,7 +98,7 @@ static SINGLE_VARIANTS: LazyLock<Vec<Family>> = LazyLock::new(|| {
 });
 
 /// Returns the families that every runtime may know, and those that a subject's file has added.
-fn all_families() -> impl Iterator<Item = &'static Family> {
+pub(crate) fn all_families() -> impl Iterator<Item = &'static Family> {
     FAMILIES.iter().chain(own::added())
 }
 
@@ -213,6 +213,17 @@ impl Selection {
             Self::Families(families) => families.clone(),
             Self::All | Self::None | Self::Swarm => Vec::new(),
         }
+    }
+
+    /// Returns the families that runs may have, on a runtime with these capabilities.
+    #[doc(hidden)]
+    pub fn possible(&self, capabilities: &BTreeSet<Capability>) -> Vec<&'static Family> {
+        let mut families = match self {
+            Self::All | Self::Swarm => all_families().collect(),
+            Self::Families(_) | Self::None => self.families(),
+        };
+        families.retain(|family| family.ensure_possible(capabilities).is_ok());
+        families
     }
 
     /// Returns whether only leaders should be hit, as with `kill:primaries`.

@@ -89,6 +89,13 @@ pub struct Entry {
     pub final_operations: Option<Operations>,
 }
 
+impl Entry {
+    /// Returns whether a subject file defines it. Such a workload has no description.
+    pub(crate) fn is_user_defined(&self) -> bool {
+        self.about.is_empty() && self.systems == [System::Program]
+    }
+}
+
 /// Makes a generator of operations.
 pub type Operations = fn(&Options) -> Box<dyn Generator>;
 

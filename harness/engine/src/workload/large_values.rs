@@ -21,6 +21,15 @@ pub fn padded(number: i64, bytes: u64) -> Value {
     Value::text(&format!("{number}+{bytes}B"))
 }
 
+/// Returns whether a value is the short form of a large one, or a list with one.
+pub fn has_large_value(value: &Value) -> bool {
+    match value {
+        Value::Text(text) => text.ends_with('B') && text.contains('+'),
+        Value::List(items) => items.iter().any(has_large_value),
+        _ => false,
+    }
+}
+
 /// Pads the value of a call. Returns false if the call writes no number.
 pub(crate) fn enlarge(call: &mut Call, bytes: u64) -> bool {
     let is_write = WRITES.iter().any(|it| it.1 == call.function);

@@ -1,15 +1,15 @@
 //! Says what protocol events have checked, and which further events would check more.
 
-use tribunal_checkers::properties::events::{EventCoverage, Rule, Unchecked};
+use tribunal_checkers::properties::events::{EventCoverage, Rule};
 use tribunal_engine::quantity::{counted, grouped};
 
 use crate::report::Fact;
 
 /// Names the best-known property that was checked: `4 raft properties hold, including log-matching`.
 pub fn held(coverage: &EventCoverage) -> Option<String> {
-    let (first, _) = coverage.rules().find(|(_, count)| *count > 0)?;
+    let first = coverage.verified().next()?;
     let (name, protocol) = (first.property.name, coverage.protocol);
-    Some(match coverage.checks.len() {
+    Some(match coverage.verified().count() {
         1 => format!("{name} holds"),
         count => format!("{count} {protocol} properties hold, including {name}"),
     })
@@ -43,18 +43,11 @@ pub fn facts(coverage: &EventCoverage) -> Vec<Fact> {
     let unchecked = unchecked
         .iter()
         .map(|(why, names)| format!("{}: {why}", names.join(", ")));
-    let limits = coverage
-        .unchecked
-        .iter()
-        .map(|(what, count)| describe(*what, *count));
 
     let mut facts = vec![
         Fact::new("events", format!("{} from {nodes}", grouped(total))),
         Fact::new("checked", Vec::from_iter(checked).join(", ")),
-        Fact::new(
-            "unchecked",
-            Vec::from_iter(unchecked.chain(limits)).join("\n"),
-        ),
+        Fact::new("unchecked", Vec::from_iter(unchecked).join("\n")),
     ];
     facts.retain(|fact| !fact.text.is_empty());
     facts
@@ -70,52 +63,4 @@ pub fn why_unchecked(coverage: &EventCoverage, rule: &Rule) -> String {
     } else {
         format!("report `{}`", missing.join("`, `"))
     }
-}
-
-fn describe(what: Unchecked, count: u64) -> String {
-    let (noun, rest) = match what {
-        Unchecked::SkippedEntries => (
-            "gap",
-            "in what a node applied, which a snapshot could explain: report `snapshot`, also with 0 at a start",
-        ),
-        Unchecked::RepeatedEntries => (
-            "repetition",
-            "in what a node applied, which a restart could explain: report `start`",
-        ),
-        Unchecked::ForgottenEntries => (
-            "event",
-            "about entries that all nodes had long passed, and that were no longer in memory",
-        ),
-        Unchecked::LostLines => ("event", "cut off or missing when a node stopped"),
-        Unchecked::MissingValues => ("append", "compared only by term: add `value`"),
-        Unchecked::UnreportedStepDowns => (
-            "append",
-            "by a leader that may have stepped down: report `term`, or `role` for followers too",
-        ),
-        Unchecked::ChangedAcceptors => (
-            "run",
-            "in which quorums were no longer counted after acceptors changed or lost a disk",
-        ),
-        Unchecked::ResumedEntries => (
-            "gap",
-            "in what a node applied after a restart, which a state machine on disk could explain: report its position as a `snapshot`",
-        ),
-        Unchecked::UnreportedLeaderLogs => (
-            "leader",
-            "whose log was unknown: after a restart, report an `append` for each recovered entry",
-        ),
-        Unchecked::UnorderedBallots => (
-            "comparison",
-            "of ballots with names such as n2 and n10, which may be ordered as text: use numbers",
-        ),
-        Unchecked::OwnQuorums => (
-            "run",
-            "in which quorums were not counted, because `quorum` was not a majority",
-        ),
-        Unchecked::UndumpedNodes => (
-            "node",
-            "without clients for which `dump` failed: let it print nothing for a node that does not run the protocol",
-        ),
-    };
-    format!("{} {rest}", counted(count, noun))
 }

@@ -16,9 +16,6 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::FileOutsideDisk { node, file } => {
             format!("disk faults do not reach files outside {{data}}, such as {file} of {node}")
         }
-        Omission::DiskUnused => {
-            "power failures tested nothing, because no node wrote to its folder: keep the data in {data}".to_owned()
-        }
         Omission::ChangeNotTracked { why } => {
             format!("the disk model could not follow a change, and treated all earlier ones as synced: {why}")
         }
@@ -105,18 +102,10 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::AssertionsOverwritten => {
             "a program overwrote sdk.jsonl, so assertions may be lost: append to it, or use virtual time".to_owned()
         }
-        Omission::EventsUnused { events: 0 } => "no node reported a protocol event; check that the nodes flush their output, and that the patterns match".to_owned(),
-        Omission::EventsUnused { .. } => "the protocol events exercised no property; report more kinds of events, or run longer".to_owned(),
         Omission::LivenessNotReplayed => {
             "the recorded run violated liveness, which only its seed can show, because steps have no times".to_owned()
         }
 
-        Omission::TriggerNotReached { id } => {
-            format!("kept failure {id}: its trigger was never reached; if the program no longer makes that call, remove its `trigger` lines")
-        }
-        Omission::NodeNotRecovered { id, node } => {
-            format!("kept failure {id}: no client of {node} succeeded after the faults")
-        }
         Omission::KnownFailureEndedRun => "runs in which a node had a known failure may lack their final checks".to_owned(),
         Omission::KnownFailureMayHide { checker } => {
             format!("`{checker}` could not look past a known failure, so it may have missed others in the same run")

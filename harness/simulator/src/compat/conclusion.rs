@@ -50,6 +50,7 @@ impl Conclusion {
     ) -> Self {
         let expected = Expectations {
             runs: asked,
+            rows: &[],
             accept_untested: acceptable,
         };
         let subjects = Adapter::all(plans);

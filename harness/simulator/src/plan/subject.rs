@@ -5,6 +5,7 @@ use tribunal_engine::coverage::{Demands, TRIES};
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::{LeftOut, Selection};
+use tribunal_engine::obligation::Obligation;
 use tribunal_engine::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
 
 use super::{Driver, Plan, command};
@@ -43,7 +44,12 @@ impl Subject for Plan {
             claim: self.conditions.replaces_history.then_some(
                 "the nodes agree eventually; linearizability is not judged without a workload",
             ),
-            required_probes: self.conditions.required_probes(),
+            obligations: Vec::from_iter(
+                self.conditions
+                    .required_probes()
+                    .into_iter()
+                    .map(Obligation::required_probe),
+            ),
             rare_probes: if self.reaches_all {
                 self.protocol.probes
             } else {

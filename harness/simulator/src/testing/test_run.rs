@@ -78,6 +78,7 @@ impl TestRun<'_> {
         let range = seeds.range.clone().unwrap_or(0..USUAL_SEEDS);
         let expected = Expectations {
             runs: (range.end < u64::MAX).then(|| range.end - range.start),
+            rows: &[],
             accept_untested: self.accepted,
         };
         let swept = self.sweep(Options {

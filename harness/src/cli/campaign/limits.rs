@@ -1,10 +1,12 @@
 //! What the parts of a campaign have left untested, and what their faults did.
 
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use tribunal_engine::conclusion::Doubt;
-use tribunal_engine::coverage::{Gap, Topic};
+use tribunal_engine::coverage::Topic;
 use tribunal_engine::evidence::{Effect, Evidence, Omission};
+use tribunal_engine::obligation::{Cause, Obligation, Unmet};
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::summary::reason;
 
@@ -26,6 +28,15 @@ pub(super) fn field<T: DeserializeOwned + Default>(conclusion: &Json, name: &str
     T::deserialize(&conclusion[name]).unwrap_or_default()
 }
 
+/// Reads an entry of `omissions`, if it holds for the whole campaign. Another shard may have met an obligation that
+/// this one has no count for, but none makes up for a check that was skipped.
+fn doubt_of(omission: &Json) -> Option<Doubt> {
+    match Unmet::deserialize(&omission["unmet"]) {
+        Ok(unmet) => matches!(unmet.cause, Cause::Skipped { .. }).then_some(Doubt::Unmet(unmet)),
+        Err(_) => Omission::deserialize(omission).ok().map(Doubt::Omitted),
+    }
+}
+
 impl Limits {
     pub(super) fn add(&mut self, cell: usize, conclusion: &Json) {
         self.evidence.add(&Evidence {
@@ -38,12 +49,9 @@ impl Limits {
         }
 
         let mut untested: Vec<String> = field(conclusion, "untested");
-        for omission in field::<Vec<Omission>>(conclusion, "omissions") {
-            let is_known = self
-                .doubts
-                .iter()
-                .any(|doubt| matches!(doubt, Doubt::Omitted(known) if known.is_like(&omission)));
-            let doubt = Doubt::Omitted(omission);
+        let omissions = field::<Vec<Json>>(conclusion, "omissions");
+        for doubt in omissions.iter().filter_map(doubt_of) {
+            let is_known = self.doubts.iter().any(|known| known.is_like(&doubt));
             untested.retain(|text| *text != reason(&doubt));
             if !is_known {
                 self.doubts.push(doubt);
@@ -53,8 +61,8 @@ impl Limits {
         for topic in field::<Vec<Topic>>(conclusion, "accepted") {
             if !self.accepted.contains(&topic) {
                 self.accepted.push(topic);
-                let text = format!("a shard was accepted with untested {topic}");
-                self.doubts.push(Doubt::Gap(Gap { topic, text }));
+                let unmet = Unmet::new(Obligation::Shards { topic }, Cause::NoEvidence);
+                self.doubts.push(Doubt::Unmet(unmet));
             }
         }
 

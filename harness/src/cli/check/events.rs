@@ -10,9 +10,9 @@ use tribunal_audit::quote_line;
 use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader};
 use tribunal_checkers::properties::{Monitor, property};
 use tribunal_checkers::{Answer, Judgement, Verdict};
-use tribunal_engine::conclusion::{Doubt, decide};
-use tribunal_engine::evidence::Omission;
+use tribunal_engine::conclusion::{Doubt, decide, ledger};
 use tribunal_engine::judge::Judged;
+use tribunal_engine::obligation::{Cause, Need, Obligation, Row};
 use tribunal_engine::quantity::counted;
 use tribunal_histories::format::decode::Utf8;
 use tribunal_histories::protocol_events::Protocol;
@@ -36,7 +36,11 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
     interrupt::listen()?;
 
     let files = expand(&args.files)?;
-    let (monitor, mut doubts) = read(protocol, &files, args)?;
+    let Reading {
+        monitor,
+        events_per_file,
+        stopped,
+    } = read(protocol, &files, args)?;
     let verdict = Verdict::merge(protocol.name(), Judged::of_cluster(Some(&monitor)).parts);
     if let Judgement::Unknown { why, .. } = &verdict.judgement {
         return Err(Failure::usage(why).into());
@@ -45,12 +49,12 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
         .events()
         .and_then(EventChecker::coverage)
         .expect("the protocol is known");
-    doubts.extend(lack_of_evidence(&coverage));
 
     let (title, history) = (format!("check.{protocol}"), History::default());
     let mut publisher =
         Publisher::begin(&args.report, &format!("check-{protocol}"), resolved, &files);
     let stored = StoredCheck::of_nodes(&files, args);
+    let mut limits = json!({});
     let (mut report, folder) = if verdict.answer() == Answer::Invalid {
         let mut failure = Explanation::of(&history, &verdict, None);
         failure
@@ -68,11 +72,16 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
             folder,
         )
     } else {
+        let doubts = match stopped {
+            Some(why) => vec![Doubt::Incomplete(why)],
+            None => Doubt::among(&obligations(&files, &events_per_file, &coverage)),
+        };
         let decision = decide(Answer::Valid, doubts, &[]);
+        limits = tribunal_report::json::limits(&decision);
         let mut report = Report::of_decision(
             title,
             &decision,
-            events::held(&coverage).unwrap_or_default(),
+            events::held(&coverage).unwrap_or_else(|| "no violation".to_owned()),
         );
         report.facts.extend(events::facts(&coverage));
         (report, publisher.path().map(Path::to_owned))
@@ -92,7 +101,8 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
 
     let line = json_line(&files, &report, &coverage);
     publisher.json = Some(vec![line.clone()]);
-    publisher.conclusion = json!({ "protocol_events": coverage });
+    publisher.conclusion = limits;
+    publisher.conclusion["protocol_events"] = json!(coverage);
     let exit = publisher.finish(
         report,
         if interrupted() {
@@ -220,12 +230,15 @@ fn open(path: &Path) -> io::Result<impl BufRead> {
     Utf8::new(BufReader::with_capacity(BUFFER_BYTES, input))
 }
 
-/// Reads all files. Also returns the reasons why the result is incomplete.
-fn read(
-    protocol: Protocol,
-    files: &[PathBuf],
-    args: &Args,
-) -> Result<(Monitor, Vec<Doubt>), Failure> {
+/// The result of reading all files.
+struct Reading {
+    monitor: Monitor,
+    events_per_file: Vec<u64>,
+    /// Says how far it came, if it was interrupted or ran out of time.
+    stopped: Option<String>,
+}
+
+fn read(protocol: Protocol, files: &[PathBuf], args: &Args) -> Result<Reading, Failure> {
     let mut reader = EventReader::new(EventChecker::default().with_protocol(protocol));
     let mut inputs = Vec::new();
     for (file, node) in files.iter().zip(node_names(files)) {
@@ -234,48 +247,47 @@ fn read(
     }
 
     let (started, budget) = (now(), args.budget.into_iter().chain(args.time_limit).min());
-    let (mut progress, mut doubts) = (Progress::without_end(args.report.quiet), Vec::new());
+    let (mut progress, mut stopped) = (Progress::without_end(args.report.quiet), None);
     let result = reader.read_all(&mut inputs, &mut |lines| {
         progress.tick(&format!("{} read", counted(lines, "line")));
         if interrupted() || budget.is_some_and(|budget| started.elapsed() >= budget) {
-            doubts.push(Doubt::Incomplete(format!(
+            stopped = Some(format!(
                 "stopped after {}, without a violation",
                 counted(lines, "line")
-            )));
+            ));
         }
-        doubts.is_empty()
+        stopped.is_none()
     });
     progress.finish();
     result.map_err(|(source, error)| Failure::cannot("read", &files[source])(error))?;
 
-    let silent = Vec::from_iter((0..files.len()).filter(|source| !reader.has_events(*source)));
+    let events_per_file = Vec::from_iter((0..files.len()).map(|source| reader.events(source)));
     let monitor = reader.finish(|source, line| quote_line(&files[source], line));
-    if doubts.is_empty() && monitor.events().is_some_and(|it| it.error().is_none()) {
-        if silent.len() == files.len() {
-            return Err(Failure::usage(format!(
-                r#"found no protocol events; expected lines of text such as {{"tribunal":"{protocol}/1","event":"start"}}"#
-            )));
-        }
-        let doubt = |source: &usize| {
-            format!(
-                "{} has no events; leave it out if it is not a node's output",
-                files[*source].display()
-            )
-        };
-        doubts.extend(silent.iter().map(doubt).map(Doubt::Incomplete));
+    let is_complete = stopped.is_none() && monitor.events().is_some_and(|it| it.error().is_none());
+    if is_complete && events_per_file.iter().all(|events| *events == 0) {
+        return Err(Failure::usage(format!(
+            r#"found no protocol events; expected lines of text such as {{"tribunal":"{protocol}/1","event":"start"}}"#
+        )));
     }
-    Ok((monitor, doubts))
+    Ok(Reading {
+        monitor,
+        events_per_file,
+        stopped,
+    })
 }
 
-fn lack_of_evidence(coverage: &EventCoverage) -> Option<Doubt> {
-    if coverage.nodes == 1 {
-        return Some(Doubt::Incomplete(
-            "the events of one node cannot be compared; name the files of all nodes".to_owned(),
-        ));
-    }
-    let events = coverage.events.values().sum();
-    coverage
-        .checks
-        .is_empty()
-        .then_some(Doubt::Omitted(Omission::EventsUnused { events }))
+/// Returns the obligations of a check: each file has events, and those of several nodes were compared.
+fn obligations(files: &[PathBuf], events_per_file: &[u64], coverage: &EventCoverage) -> Vec<Row> {
+    let of_files = files.iter().zip(events_per_file).map(|(file, events)| {
+        let node = file.display().to_string();
+        let remedy = "leave a file out if it is not a node's output".to_owned();
+        Row::new(Obligation::NodeEvents { node }, Need::Required, *events)
+            .or_because(Cause::Remedy(remedy))
+    });
+    of_files
+        .chain(ledger::events::rows(
+            Some(coverage),
+            [&Obligation::EventsCompared],
+        ))
+        .collect()
 }

@@ -9,7 +9,7 @@ use super::entries::Entries;
 use super::log::Outline;
 use crate::DiagnosticOnly;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness, position};
-use crate::events::coverage::Unchecked;
+use crate::events::coverage::SkippedCheck;
 use crate::raft::{election_safety, leader_completeness, vote_once};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -163,7 +163,7 @@ impl Elections {
         for (term, leader) in self.leaders.iter().filter(|(_, it)| it.log.is_none()) {
             match (self.highest_commit_before(*term), &leader.presumed_log) {
                 (Some(commit), Some(log)) => leader.check(cx, entries, *term, Some(log), commit)?,
-                (Some(_), None) => cx.unchecked.count(Unchecked::UnreportedLeaderLogs),
+                (Some(_), None) => cx.unchecked.count(SkippedCheck::UnreportedLeaderLogs),
                 (None, _) => {}
             }
         }

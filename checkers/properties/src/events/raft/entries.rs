@@ -12,7 +12,7 @@ use tribunal_histories::{NodeId, NodeSet};
 use super::log::Entry;
 use crate::DiagnosticOnly;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness, forget_below, position};
-use crate::events::coverage::Unchecked;
+use crate::events::coverage::SkippedCheck;
 use crate::events::diagram::Cell;
 use crate::raft::{log_matching, state_machine_safety};
 
@@ -45,7 +45,7 @@ impl Entries {
         previous_term: Option<u64>,
     ) -> Checked {
         if index <= self.forgotten {
-            cx.unchecked.count(Unchecked::ForgottenEntries);
+            cx.unchecked.count(SkippedCheck::ForgottenEntries);
             return Ok(());
         }
 

@@ -17,7 +17,7 @@ use self::entries::Entries;
 use self::log::{Entry, Log, Outline};
 use self::quorums::Claim;
 use super::context::{Checked, Context, Origin, Problem, Witness, position};
-use super::coverage::Unchecked;
+use super::coverage::SkippedCheck;
 use super::diagram::Cell;
 use crate::DiagnosticOnly;
 use crate::raft::{leader_append_only, monotonic, state_machine_safety};
@@ -230,7 +230,7 @@ impl Raft {
             return beyond_log(cx, at, index, last).fail();
         }
         if entry.value.is_unknown() {
-            cx.unchecked.count(Unchecked::MissingValues);
+            cx.unchecked.count(SkippedCheck::MissingValues);
         }
 
         if node.log.get(index).is_some() {
@@ -252,7 +252,7 @@ impl Raft {
         } else if self.leadership(at.node).is_some() {
             cx.checked(&leader_append_only::INFO);
         } else if node.leads.is_some() {
-            cx.unchecked.count(Unchecked::UnreportedStepDowns);
+            cx.unchecked.count(SkippedCheck::UnreportedStepDowns);
         }
 
         let node = &mut self.nodes[at.node.index()];

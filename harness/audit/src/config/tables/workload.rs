@@ -79,7 +79,8 @@ impl WorkloadTable {
             probes: &[],
             evidence: &[],
             expected: &[],
-            optional: &[],
+            // The audit itself ends the client, so this never succeeds.
+            optional: &["crash"],
             changes_members: false,
             operations: |_| seq([]),
             keys: |_| Vec::new(),

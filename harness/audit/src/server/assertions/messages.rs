@@ -39,6 +39,9 @@ pub(crate) struct Received {
     pub(crate) assertions: Assertions,
     /// Digests of the conditions that have held and of the guidance, each with the time at which it first appeared.
     pub(crate) goals: BTreeMap<u64, u64>,
+    /// True once a channel has been read.
+    #[serde(default)]
+    pub(crate) is_read: bool,
     /// The first line that should be an assertion and is not.
     pub(crate) unreadable: Option<String>,
     /// The first failure of each assertion, until it is handled.

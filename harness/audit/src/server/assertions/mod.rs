@@ -163,6 +163,8 @@ impl Channels {
             let (at_us, node, line) = stamped().unwrap_or((now_us, None, line));
             self.received.take(line, node, at_us);
         }
+
+        self.received.is_read |= self.live.is_some() || self.log.is_some();
         Ok(())
     }
 

@@ -7,6 +7,7 @@ use std::path::Path;
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::Fault;
+use tribunal_engine::obligation::Obligation;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
@@ -68,7 +69,11 @@ impl Cluster {
 
     fn ask_disks(&mut self) -> io::Result<()> {
         for (node, disk) in &self.damages.disks {
-            self.evidence.add(&disk.order(&DiskOrder::Report)?.evidence);
+            let report = disk.order(&DiskOrder::Report)?;
+            self.evidence.add(&report.evidence);
+            self.evidence
+                .counts
+                .add(Obligation::DiskWrites, report.writes);
             self.evidence.omissions.extend(disk.omission.clone());
 
             let server = &self.nodes[node.index()];

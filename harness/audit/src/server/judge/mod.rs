@@ -3,6 +3,7 @@
 //! A run in virtual time is judged outside its world, where a search has all the time and processors that it needs.
 
 mod cleanup;
+mod counts;
 mod output;
 mod programs;
 mod recovery;
@@ -27,6 +28,7 @@ use self::programs::Programs;
 pub(super) use self::programs::check_again;
 use self::stored::JudgedFiles;
 use self::success::succeeded;
+use super::ablation::EvidenceSource;
 use super::assertions::store;
 use super::crash::Occasion;
 use super::ended_run::EndedRun;
@@ -60,7 +62,10 @@ pub(super) fn judge(
             return Observed::new(outcomes, Evidence::default());
         }
     };
-    run.convert_earlier_format();
+    run.convert_earlier_format(plan.nodes);
+    if let Some(source) = plan.without_evidence {
+        run.discard(source);
+    }
     if let Some(test) = embedded::host() {
         (test.restore)(&mut run.events);
     }
@@ -95,6 +100,7 @@ pub(super) fn judge(
     let files = judge.files();
     let (verdict, mut exercised) = judge.verdict(&history, &files, &mut violations, stop);
     let mut evidence = judge.evidence(&files, output.excused);
+    judge.add_counts(&history, &verdict, &mut evidence);
     let label = |node| plan.settings.label(node);
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
@@ -347,6 +353,10 @@ impl Judge<'_> {
         files: &JudgedFiles,
         stop: &dyn Fn() -> bool,
     ) -> (Judged, Exercised, Vec<String>) {
+        if self.plan.without_evidence == Some(EvidenceSource::Checkers) {
+            return (Judged::of_cluster(None), BTreeMap::new(), Vec::new());
+        }
+
         let monitor = files.tables.as_ref().map(|tables| &tables.monitor);
         let model = self.plan.workload.model;
         let request = programs::request(self.plan);

@@ -1,5 +1,6 @@
 //! The plan of runs against a subject that a file describes.
 
+mod obligations;
 mod seeds;
 pub(super) mod turns;
 mod warm;
@@ -17,14 +18,15 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{
-    Capability, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection, UPGRADE,
-    add_stop_family, add_upgrade_family,
+    Capability, Family, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection,
+    UPGRADE, add_stop_family, add_upgrade_family,
 };
 use tribunal_engine::workload;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 
 pub use self::seeds::{SearchOptions, Technique};
+use super::ablation::EvidenceSource;
 use super::cluster::client::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
 use super::controls::Trial;
@@ -62,6 +64,8 @@ pub struct Plan {
     pub captures: bool,
     pub options: workload::Options,
     pub nemesis: Selection,
+    /// The optional faults that the user has added to `all` or `swarm`.
+    pub added: Vec<&'static Family>,
     /// The rounds of the file's schedule, which replace those that the nemesis would draw.
     pub schedule: Vec<ScheduledRound>,
     /// The faults of an earlier run, which replace all others.
@@ -74,6 +78,7 @@ pub struct Plan {
     pub directory: PathBuf,
     pub limits: Limits,
     pub search: SearchOptions,
+    pub without_evidence: Option<EvidenceSource>,
     /// The cluster of the first run, which is started before anything else.
     pub first: FirstCluster,
     /// What all runs leave out.

@@ -59,7 +59,7 @@ impl Plan {
     }
 
     /// Returns the operation that writes a value, if the workload can have large ones.
-    fn large_write(&self) -> Option<&'static str> {
+    pub(super) fn large_write(&self) -> Option<&'static str> {
         WRITES
             .iter()
             .find(|it| it.0 == self.workload.name)

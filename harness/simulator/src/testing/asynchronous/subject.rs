@@ -4,6 +4,7 @@ use tribunal_checkers::Spec;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{Capability, Selection};
+use tribunal_engine::obligation::Obligation;
 use tribunal_engine::script::{Attempt, Script, Scripted};
 use tribunal_engine::subject::{Description, Observed, Repeat, Sampling, Subject};
 use tribunal_engine::workload::{self, Entry};
@@ -60,11 +61,12 @@ impl<S: Spec> Subject for Plan<S> {
                 Sampling::Always
             },
             checks_liveness: true,
-            required_probes: Vec::from_iter(
+            obligations: Vec::from_iter(
                 needs_disk
                     .then_some(USES_DISK)
                     .into_iter()
-                    .chain([SERVED_EARLY]),
+                    .chain([SERVED_EARLY])
+                    .map(Obligation::required_probe),
             ),
             determinism_advice: "take random numbers from `madsim::rand`, keep no state in a `static` between runs, \
                                  and except on Linux add `biased;` to each `tokio::select!`",

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{NODES_MAX, NetworkKind, Plan, Technique, inside};
+use tribunal_audit::server::{EvidenceSource, NODES_MAX, NetworkKind, Plan, Technique, inside};
 use tribunal_audit::world::{FirstRun, as_search, in_virtual_time, inner_run};
 use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
@@ -163,6 +163,10 @@ pub(super) struct Args {
     /// Switch off parts of the search, to measure what they gain
     #[arg(long, value_name = "NAMES", value_delimiter = ',', hide = true)]
     without: Vec<Technique>,
+
+    /// Switch off a source of evidence, to test that the verdict is then unknown
+    #[arg(long, value_name = "SOURCE", hide = true)]
+    without_evidence: Option<EvidenceSource>,
 
     /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
     #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]

@@ -11,7 +11,8 @@ use tribunal_audit::server::self_test::{Control, Outcome, Reason, Trial};
 use tribunal_audit::world::in_virtual_time;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::{Doubt, decide};
-use tribunal_engine::coverage::{Gap, Topic};
+use tribunal_engine::coverage::Topic;
+use tribunal_engine::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::{Subject, erased};
 use tribunal_engine::sweep::{self, Sweep};
@@ -270,7 +271,8 @@ fn not_caught(rows: &[&Row]) -> Option<Doubt> {
     let topic = topic(rows.first()?.control);
     let names: Vec<_> = rows.iter().map(|row| name(row)).collect();
     let text = format!("the test did not catch: {}", names.join(", "));
-    Some(Doubt::Gap(Gap { topic, text }))
+    let unmet = Unmet::new(Obligation::Controls { topic }, Cause::Explained(text));
+    Some(Doubt::Unmet(unmet))
 }
 
 /// Returns the topic under which `--accept-untested` waives a control.

@@ -1,0 +1,60 @@
+//! Counts what a run has shown for the [obligations](tribunal_engine::obligation) of its audit.
+
+use tribunal_checkers::{Answer, CheckerEntry, Verdict};
+use tribunal_engine::evidence::Evidence;
+use tribunal_engine::obligation::Obligation;
+use tribunal_engine::workload::large_values::has_large_value;
+use tribunal_histories::{History, NodeId, Outcome};
+
+use super::Judge;
+
+impl Judge<'_> {
+    pub(super) fn add_counts(&self, history: &History, verdict: &Verdict, evidence: &mut Evidence) {
+        let (run, settings) = (self.run, &self.plan.settings);
+        let mut shown = vec![(Obligation::AssertionsRead, u64::from(run.received.is_read))];
+        for (index, ends) in run.ends.iter().enumerate() {
+            let node = || settings.label(NodeId::from_index(index));
+            shown.push((Obligation::ExitStatus { node: node() }, ends.examined));
+            shown.push((Obligation::Upgrade { node: node() }, ends.upgrades));
+        }
+
+        for name in self.plan.checkers() {
+            let count = u64::from(has_judged(verdict, name));
+            let name = name.to_owned();
+            shown.push((Obligation::Checker { name }, count));
+        }
+        shown.push((Obligation::LargeValue, large_reads(history)));
+
+        // A count of 0 would add an obligation, which only the plan should do here.
+        for (obligation, count) in shown.into_iter().filter(|it| it.1 > 0) {
+            evidence.counts.add(obligation, count);
+        }
+
+        // No plan can know which groups print events.
+        let events = evidence.events.as_deref();
+        let reports =
+            |node: NodeId| events.is_some_and(|it| it.reporting.contains(&node.to_string()));
+        for obligation in self.plan.event_obligations(reports) {
+            evidence.counts.add(obligation, 0);
+        }
+    }
+}
+
+/// Returns whether a verdict has a part in which this checker has decided.
+fn has_judged(verdict: &Verdict, checker: &str) -> bool {
+    // A built-in model may have several names, and a verdict may add an isolation level to it.
+    let canonical = |name| CheckerEntry::named(name).map_or(name, |entry| entry.name);
+    let name = verdict.checker.split(" at ").next().unwrap_or_default();
+    let is_it = verdict.checker == checker || canonical(name) == canonical(checker);
+    is_it && verdict.answer() != Answer::Unknown
+        || verdict.parts.iter().any(|part| has_judged(part, checker))
+}
+
+fn large_reads(history: &History) -> u64 {
+    let reads = history
+        .operations()
+        .filter(|it| it.outcome == Outcome::Ok && history.function(it.function).ends_with("read"));
+    reads
+        .filter(|it| has_large_value(&history.value(it.output)))
+        .count() as u64
+}

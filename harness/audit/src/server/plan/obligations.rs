@@ -1,0 +1,244 @@
+//! Derives from a subject file and the flags what the runs of an audit must show.
+//!
+//! `harness/tests/it/passes/obligations.tsv` maps each key and flag to these obligations, and a test keeps it complete.
+
+use tribunal_checkers::CheckerEntry;
+use tribunal_checkers::properties::property;
+use tribunal_engine::judge::CLUSTER_PROPERTIES;
+use tribunal_engine::nemesis::{Capability, Family, Selection, UPGRADE};
+use tribunal_engine::obligation::{Need, Obligation};
+use tribunal_engine::workload::large_values::SIZES;
+use tribunal_histories::NodeId;
+
+use super::Plan;
+use crate::config::group::Group;
+use crate::config::tables::LogFormat;
+use crate::ending::AVAILABILITY;
+
+impl Plan {
+    /// Lists the obligations, apart from those that follow from the built-in workload and the faults selected by name.
+    pub(crate) fn obligations(&self) -> Vec<(Obligation, Need)> {
+        let required = self.of_nodes().into_iter();
+        let required = required
+            .chain(self.of_clients())
+            .chain(self.of_properties());
+        let mut all = Vec::from_iter(required.map(|it| (it, Need::Required)));
+        all.extend(self.of_faults());
+        all
+    }
+
+    fn of_nodes(&self) -> Vec<Obligation> {
+        // An audit that attaches to running nodes has no process of theirs.
+        if self
+            .settings
+            .tables
+            .hosts
+            .as_ref()
+            .is_some_and(|it| it.attach)
+        {
+            return Vec::new();
+        }
+
+        let exits = NodeId::all(self.nodes).map(|node| Obligation::ExitStatus {
+            node: self.settings.label(node),
+        });
+        // Nodes on other machines have no channel for assertions.
+        let is_local = self.settings.remote_hosts.is_empty();
+        exits
+            .chain(is_local.then_some(Obligation::AssertionsRead))
+            .collect()
+    }
+
+    fn of_clients(&self) -> Vec<Obligation> {
+        if !self.has_clients() {
+            return Vec::new();
+        }
+        let (tables, workload) = (&self.settings.tables, || self.workload.name.to_owned());
+
+        let mut all = vec![Obligation::FinalOperations];
+        all.extend(
+            self.client_nodes()
+                .into_iter()
+                .map(|node| Obligation::Node {
+                    workload: workload(),
+                    node,
+                }),
+        );
+
+        let mix = self
+            .settings
+            .own_workload(self.workload)
+            .into_iter()
+            .flat_map(|it| &it.mix);
+        all.extend(
+            mix.filter(|line| line.is_final || line.weight > 0)
+                .map(|line| Obligation::Operation {
+                    workload: workload(),
+                    any_of: vec![line.f.clone()],
+                }),
+        );
+
+        let checkers = self.checkers().into_iter().map(str::to_owned);
+        all.extend(checkers.map(|name| Obligation::Checker { name }));
+        if self.large_write().is_some() && tables.faults.value_bytes_max >= Some(SIZES[0]) {
+            all.push(Obligation::LargeValue);
+        }
+        all
+    }
+
+    /// Returns the names of the model and the checkers that judge a run with clients.
+    pub(crate) fn checkers(&self) -> Vec<&str> {
+        let (tables, model) = (&self.settings.tables, self.workload.model);
+        let mut names = Vec::from_iter(tables.checker.keys().map(String::as_str));
+        if CheckerEntry::named(model).is_some() || tables.model.contains_key(model) {
+            names.insert(0, model);
+        }
+        if self.availability.is_some() {
+            names.push(AVAILABILITY);
+        }
+        if tables.logs.contains_key(&LogFormat::RedisCluster) {
+            names.push(CLUSTER_PROPERTIES);
+        }
+        names
+    }
+
+    fn of_properties(&self) -> Vec<Obligation> {
+        let (settings, mut all) = (&self.settings, Vec::new());
+        all.extend(
+            settings
+                .output
+                .agree
+                .iter()
+                .map(|it| Obligation::OutputProperty {
+                    name: it.0.to_owned(),
+                }),
+        );
+        all.extend(
+            settings
+                .output
+                .sometimes
+                .iter()
+                .map(|it| Obligation::Probe {
+                    name: it.0.to_owned(),
+                }),
+        );
+
+        let has_dump = settings
+            .tables
+            .logs
+            .keys()
+            .any(|it| *it != LogFormat::RedisCluster);
+        if settings.tables.events.is_some() || has_dump {
+            all.push(Obligation::Events);
+        }
+        let required = settings
+            .events
+            .required
+            .iter()
+            .filter_map(|id| property(id));
+        all.extend(required.map(|info| Obligation::EventProperty {
+            name: info.name.to_owned(),
+        }));
+        all
+    }
+
+    /// Returns the obligations that follow once these nodes have reported protocol events: their replicas must too.
+    pub(crate) fn event_obligations(&self, reports: impl Fn(NodeId) -> bool) -> Vec<Obligation> {
+        let groups = &self.settings.groups;
+        let reporting = Vec::from_iter(groups.iter().filter(|group| group.ids().any(&reports)));
+        if reporting.is_empty() {
+            return Vec::new();
+        }
+
+        let is_replica = |group: &&Group| reporting.iter().any(|it| it.runs_same_program(group));
+        let nodes = groups.iter().filter(is_replica).flat_map(Group::ids);
+        let mut all = Vec::from_iter(nodes.map(|node| Obligation::NodeEvents {
+            node: node.to_string(),
+        }));
+        // Each group may be one replica, with a command of its own.
+        if all.len() == 1 && self.nodes > 1 {
+            all.push(Obligation::EventsCompared);
+        }
+        all
+    }
+
+    fn of_faults(&self) -> Vec<(Obligation, Need)> {
+        let (settings, capabilities) = (&self.settings, self.capabilities());
+        let mut all = Vec::new();
+        if capabilities.contains(&Capability::Disk) {
+            all.push((Obligation::DiskWrites, Need::Required));
+        }
+
+        let is_user_defined = |name: &str| {
+            settings
+                .tables
+                .faults
+                .own
+                .iter()
+                .any(|it| it.0.get_ref() == name)
+        };
+        let is_named = matches!(self.nemesis, Selection::Families(_));
+        for family in self.nemesis.possible(&capabilities) {
+            if family.name == UPGRADE && !is_user_defined(UPGRADE) {
+                // A schedule names the nodes to upgrade.
+                let is_drawn = self.schedule.is_empty() && self.repeated.is_none();
+                let need = if is_named && is_drawn {
+                    Need::Required
+                } else {
+                    Need::Reported
+                };
+                let nodes = NodeId::all(settings.exposed_nodes())
+                    .filter(|node| settings.has_upgrade(*node));
+                all.extend(nodes.map(|node| {
+                    (
+                        Obligation::Upgrade {
+                            node: settings.label(node),
+                        },
+                        need,
+                    )
+                }));
+            } else if !is_named {
+                let need = if self.added.iter().any(|it| it.name == family.name) {
+                    Need::Required
+                } else if is_user_defined(family.name) {
+                    Need::Reported
+                } else {
+                    Need::Listed
+                };
+                all.push((injected(family), need));
+            }
+        }
+        all
+    }
+}
+
+/// Returns the obligation to inject a fault of a family. Coverage counts power failures and wipes as kills.
+fn injected(family: &Family) -> Obligation {
+    if family.needs.contains(&Capability::Wipe) {
+        Obligation::Wipe
+    } else if family.has_power_failures() {
+        Obligation::PowerFailure
+    } else {
+        Obligation::Fault {
+            name: family.name.to_owned(),
+        }
+    }
+}
+
+impl Group {
+    /// Returns whether two groups are replicas of each other. A Compose file has a service for each replica, and their
+    /// commands differ at most in numbers.
+    fn runs_same_program(&self, other: &Self) -> bool {
+        let program = |group: &Self| {
+            let image = group
+                .container
+                .as_ref()
+                .map(|it| it.image.get_ref().clone());
+            let words = group.command.iter().flatten();
+            let words =
+                words.map(|word| word.get_ref().replace(|it: char| it.is_ascii_digit(), ""));
+            (image, Vec::from_iter(words))
+        };
+        self.nodes == other.nodes || self.is_service && program(self) == program(other)
+    }
+}
