@@ -126,6 +126,14 @@ impl Merged {
                 merged.missing.insert(shard);
                 continue;
             };
+            if result.parts.iter().any(|part| part.is_outdated(plan)) {
+                merged.missing.insert(shard);
+                let why =
+                    "the subject file has changed since some shards ran, so they count as missing";
+                merged.unknown.insert(why.to_owned());
+                continue;
+            }
+
             builds.push((shard, result.build));
             for part in result.parts {
                 merged.add(shard, part);

@@ -16,6 +16,8 @@ const VERSION: u32 = 1;
 
 const FILE: &str = "plan.json";
 
+const SUBJECT_ENDINGS: [&str; 3] = [".toml", ".yaml", ".yml"];
+
 /// A flag, and the values that it should have.
 pub(super) type Dimension = (String, Vec<String>);
 
@@ -55,6 +57,18 @@ impl SeedlessCommand {
             && !["--corpus", "--real-time", "--schedule-from"]
                 .into_iter()
                 .any(has)
+    }
+
+    /// Returns a digest of the subject file of an audit, if this machine has that file.
+    pub(super) fn subject_digest(&self) -> Option<Digest> {
+        let (command, arguments) = self.arguments.split_first()?;
+        if command != "audit" {
+            return None;
+        }
+
+        let is_subject = |word: &&String| SUBJECT_ENDINGS.iter().any(|it| word.ends_with(it));
+        let content = fs::read(arguments.iter().find(is_subject)?).ok()?;
+        Some(Digest::default().then(&content))
     }
 
     /// Returns the arguments with more flags. These come before the command of a program after `--`.

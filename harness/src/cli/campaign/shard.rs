@@ -40,6 +40,9 @@ pub(super) struct ShardResult {
 pub(super) struct PartResult {
     pub(super) cell: usize,
     pub(super) seeds: Option<Range<u64>>,
+    /// The digest of its subject file. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    subject: Option<Digest>,
     pub(super) exit: i32,
     /// What the command printed.
     pub(super) text: String,
@@ -55,6 +58,13 @@ pub(super) struct PartResult {
 }
 
 impl PartResult {
+    /// Returns whether its subject file has changed since it ran.
+    pub(super) fn is_outdated(&self, plan: &ShardPlan) -> bool {
+        let current = || plan.cells.get(self.cell)?.subject_digest();
+        self.subject
+            .is_some_and(|old| current().is_some_and(|new| new != old))
+    }
+
     /// Returns its verdict. `--expect` and `--fail-on` change the exit code, so that counts only for the searches of early
     /// releases, which have no conclusion.
     pub(super) fn answer(&self) -> Answer {
@@ -190,6 +200,7 @@ fn run_part(
         corpus::write(&learned, &corpus::read(&corpus_file(directory, number))?)?;
         flags.extend(["--corpus".to_owned(), learned.display().to_string()]);
     }
+    let subject = cell.subject_digest();
     let ended = Command::new(std::env::current_exe()?)
         .args(cell.with(&flags))
         .stdin(Stdio::null())
@@ -216,6 +227,7 @@ fn run_part(
             .transpose()?,
         cell: number,
         seeds,
+        subject,
         exit,
         text: String::from_utf8_lossy(&ended.stdout).into_owned(),
         conclusion,
