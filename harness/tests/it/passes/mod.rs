@@ -5,6 +5,7 @@ mod disks;
 mod endings;
 mod inputs;
 mod kept;
+mod mapping;
 mod obligations;
 mod operations;
 mod recovery;

@@ -1,1 +1,200 @@
 //! A pass needs positive evidence for everything that was requested.
+
+use std::collections::BTreeSet;
+
+use tribunal_test_needs::needs;
+
+use super::{audits, store};
+use crate::invocation::Place;
+
+/// Three stores that only serve reads. Each first prints the file with its name, if there is one.
+const REPLICAS: &str = r#"
+[node]
+command = ["sh", "-c", "cat {here}/{node}.txt 2> /dev/null; exec {here}/store {listen} pwrite,fsync db"]
+
+[client]
+http = "{host}:{port}"
+workloads = ["reads"]
+
+[operation.read]
+request = ["GET", "/{key}"]
+
+[workload.reads]
+mix = [{ f = "read", key = "x" }]
+model = "register"
+
+[faults]
+calm_ms = [300, 500]
+last_ms = [100, 200]
+settle_ms = 100
+"#;
+
+fn replicas(more: &str) -> Place {
+    let place = store("");
+    place.write("replicas.toml", format!("{REPLICAS}{more}"));
+    place
+}
+
+/// Returns the events of a node that applies these indexes.
+fn applies(indexes: impl IntoIterator<Item = u32>, node: &str) -> String {
+    let event = |index| {
+        format!(
+            r#"{{"tribunal":"raft/1","node":"{node}","event":"apply","index":{index},"value":"v"}}"#
+        ) + "\n"
+    };
+    indexes.into_iter().map(event).collect()
+}
+
+/// Returns the kinds of the obligations of the latest run that are met, or those that are required and open.
+fn kinds(place: &Place, are_met: bool) -> BTreeSet<String> {
+    let verdict = place.json("verdict.json");
+    let rows = verdict["conclusion"]["obligations"]
+        .as_array()
+        .unwrap()
+        .iter();
+    let rows = rows.filter(|row| row["met"] == are_met && (are_met || row["need"] == "required"));
+    rows.map(|row| row["kind"].as_str().unwrap().to_owned())
+        .collect()
+}
+
+#[needs(cc, shell, ptrace)]
+#[test]
+fn switching_off_any_source_of_evidence_makes_the_verdict_unknown() {
+    let place = store(
+        "[events]\nprotocol = 'raft'\n[checker.own]\ncommand = ['echo', '{{\"valid\": true}}']",
+    );
+    let printing = r#"["sh", "-c", "cat {here}/events; exec \"$0\" \"$@\"", "{here}/store","#;
+    place.write(
+        "store.toml",
+        place
+            .read("store.toml")
+            .replace(r#"["{here}/store","#, printing),
+    );
+    place.write("events", applies(1..3, "n1"));
+
+    let audit = "store.toml --virtual-time --faults disk:lose";
+    audits(&place, audit, "0 --seed 0");
+    let met = kinds(&place, true);
+    for (source, obligation) in [
+        ("disk-writes", "disk-writes"),
+        ("events", "events"),
+        ("assertions", "assertions-read"),
+        ("exit-statuses", "exit-status"),
+        ("checkers", "checker"),
+        ("final-operations", "final-operations"),
+    ] {
+        assert!(met.contains(obligation), "{obligation} is not in {met:?}");
+        audits(
+            &place,
+            audit,
+            &format!("2 --seed 0 --without-evidence {source}"),
+        );
+        assert_eq!(kinds(&place, false), [obligation.to_owned()].into());
+    }
+}
+
+#[needs(cc, shell, ptrace)]
+#[test]
+fn every_node_must_be_upgraded() {
+    let place = replicas("[node.upgrade]\nenvironment = { VERSION = '2' }");
+    let audit = "audit replicas.toml --virtual-time --faults upgrade --jobs 1";
+    place.run_all(&format!(
+        "2 {audit} --time-limit 1 => no run upgraded
+         0 {audit} --time-limit 1 --accept-untested faults => untested  no run upgraded
+         0 {audit} --time-limit 2 --seeds 0..2"
+    ));
+}
+
+#[needs(cc, shell, ptrace)]
+#[test]
+fn every_replica_must_report_events_and_none_may_be_assumed() {
+    let place = replicas("[events]\nprotocol = 'raft'\nrequire = ['total-order']");
+    let audit = |expected: &str| {
+        place.run_all(&expected.replace(
+            "AUDIT",
+            "audit replicas.toml --virtual-time --faults none --time-limit 1",
+        ));
+    };
+    place.write("n1.txt", applies([1, 2, 3], "n1"));
+    audit("2 AUDIT => there are no events of n2, n3");
+
+    place.write("n2.txt", applies([1, 3], "n2"));
+    place.write("n3.txt", applies([1, 2, 3], "n3"));
+    audit("2 AUDIT => total-order: 1 gap");
+
+    place.write("n2.txt", applies([1, 2, 3], "n2"));
+    audit("0 AUDIT => 2 raft properties hold");
+}
+
+#[test]
+fn a_check_that_has_dropped_entries_is_unknown() {
+    let place = Place::with("all.log", applies(1..22_000, "n1") + &applies(1..9, "n2"));
+    place.run_all("2 check -m raft all.log => no longer in memory");
+
+    place.write("n1.log", applies(1..22_000, "n1"));
+    place.write("n2.log", applies(1..9, "n2"));
+    place.run_all("0 check -m raft n1.log n2.log");
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn each_operation_of_a_users_workload_must_succeed() {
+    let own = "workloads = ['own']\n[workload.own]\nmodel = 'cas-register'\nmix = [{ f = 'read', key = 'x' }, { f = 'cas', key = 'x', value = [1, 2] }]\n";
+    let place = store(&format!(
+        "{own}[operation.cas]\nrequest = ['GET', '/x']\nok_if = 'missing == 1'"
+    ));
+    audits(
+        &place,
+        "store.toml --virtual-time --faults none",
+        "2 => no cas succeeded",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_stated_size_of_values_must_be_read_back() {
+    let place = store("");
+    place.write(
+        "store.toml",
+        place
+            .read("store.toml")
+            .replace("[faults]", "[faults]\nvalue_bytes_max = 600"),
+    );
+    audits(
+        &place,
+        "store.toml --virtual-time --faults kill",
+        "2 --runs 1 => no large value was read back
+         0 --seed 0 => untested  no large value was read back",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn the_requested_seeds_must_run() {
+    let place = store("");
+    let audit = "audit store.toml --virtual-time --faults none --time-limit 1 --jobs 1";
+    place.run_all(&format!(
+        "0 campaign plan night --shards 1 -- {audit} --seeds 0..100000 --budget 0.1s
+         2 campaign run night => of 100,000 seeds
+         0 {audit} --seeds 0..2 --runs 50 => untested  the sweep ended after 2 of 50 runs
+         2 {audit} --workload kv,register --runs 1 => workload register never ran"
+    ));
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_campaign_does_not_vouch_for_a_changed_subject() {
+    let place = store("");
+    place.run_all(
+        "0 campaign plan night --shards 1 -- audit store.toml --virtual-time --faults kill --time-limit 2 --shrink off --seeds 0..1
+         0 campaign run night",
+    );
+    place.write(
+        "store.toml",
+        place.read("store.toml").replace("pwrite,fsync", "cache"),
+    );
+    place.run_all(
+        "2 campaign merge night => the subject file has changed
+         1 campaign run night",
+    );
+}
