@@ -175,9 +175,13 @@ pub(crate) fn is_read(call: &Call) -> bool {
     READS.contains(&function_of(call))
 }
 
-/// Returns the usual name of the function, so that a client need not know about final reads.
 fn function_of(call: &Call) -> &'static str {
-    match call.function {
+    usual_name(call.function)
+}
+
+/// Returns the usual name of a function, so that a client need not know about final reads.
+pub(crate) fn usual_name(function: &str) -> &str {
+    match function {
         "final-read" => "read",
         "final-poll" => "poll",
         function => function,

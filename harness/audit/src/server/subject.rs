@@ -12,6 +12,7 @@ use tribunal_engine::subject::{
 };
 use tribunal_histories::{History, NodeId};
 
+use super::client::results::RESULTS;
 use super::ended_run::EndedRun;
 use super::failure::PROCESSES;
 use super::judge::{check_again, judge};
@@ -131,6 +132,7 @@ impl Subject for Plan {
             && !self.settings.tables.checker.contains_key(&run.violated)
             && !run.violated.starts_with(VIOLATED)
             && run.violated != LIVENESS
+            && run.violated != RESULTS
             && property(&run.violated).is_none()
             && !self.settings.output.has(&run.violated);
         let check = HistoryCheck {

@@ -16,6 +16,7 @@ pub(super) mod leader;
 mod redirect;
 mod redis;
 mod request;
+pub(super) mod results;
 #[cfg(test)]
 mod tests;
 

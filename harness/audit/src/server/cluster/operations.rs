@@ -23,9 +23,11 @@ use super::client::{ClientLine, client_name};
 use crate::config::topology::ProcessOwner;
 use crate::output::shown;
 use crate::platform::process::program::TICK;
+use crate::server::client::results::{RESULTS, WrongResult};
 use crate::server::codec::{self, CRASH, is_read};
 use crate::server::plugins::leader::LeaderWatch;
 use crate::server::recovery::Ended;
+use crate::server::violations::Violation;
 use crate::{Time, embedded};
 
 /// If this many clients exit before any client has replied, the run is aborted.
@@ -77,6 +79,11 @@ impl Cluster {
         } else if self.has_begun {
             self.clients[thread].process += self.clients.len();
         }
+    }
+
+    fn has_built_in_client(&self) -> bool {
+        let table = self.plan.settings.tables.client.get_ref();
+        embedded::host().is_none() && table.program(self.plan.workload.name).is_none()
     }
 
     /// Records that a node has gone down, which may have cut the replies that are on their way.
@@ -149,6 +156,9 @@ impl Cluster {
                 }
                 Some(self.complete(thread, kind, value))
             }
+            Err(why) if self.has_built_in_client() => {
+                self.reject_result(thread, &call?, &line, &why)
+            }
             Err(why) => {
                 let request = call.map(|call| codec::request(workload, &call));
                 let client = self.clients[thread].process;
@@ -165,6 +175,42 @@ impl Cluster {
                 None
             }
         }
+    }
+
+    /// Ends the run, because the built-in client has got a result of the wrong shape.
+    fn reject_result(
+        &mut self,
+        thread: usize,
+        call: &Call,
+        line: &str,
+        why: &str,
+    ) -> Option<Completion> {
+        let (workload, node) = (
+            self.plan.workload,
+            self.plan.settings.node_of_client(thread),
+        );
+        let wrong = WrongResult {
+            workload,
+            call,
+            node,
+            line,
+            why,
+        };
+        let earlier = if self.has_begun {
+            self.run_log.events()
+        } else {
+            &[]
+        };
+        let Some(verdict) = wrong.violation(earlier) else {
+            self.failure = Some(self.script_failed(wrong.doubt(), &self.log(&node.to_string())));
+            return None;
+        };
+
+        self.failure = Some(verdict.clone());
+        let property = RESULTS.to_owned();
+        self.violations
+            .add(self.phase, Violation::Checker { property, verdict });
+        Some(self.unanswered(thread, "the result has the wrong shape"))
     }
 
     /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all

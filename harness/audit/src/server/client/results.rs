@@ -1,0 +1,92 @@
+//! Decides whose fault it is if the built-in client gets a result of the wrong shape, such as `OK` for a read.
+//!
+//! If an earlier read has returned 3, the subject file's request and `result` are right, and the server is wrong. An
+//! earlier null, 0 or empty list proves nothing: a wrong request finds no data either.
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::generator::Call;
+use tribunal_engine::workload::Entry;
+use tribunal_histories::{EventRecord, Kind, NodeId, Value};
+
+use crate::ending::invalid;
+use crate::output::shown;
+use crate::server::codec;
+
+/// The property that each result has the shape that its operation requires.
+pub(crate) const RESULTS: &str = "results";
+
+/// A line of the built-in client that does not fit its operation.
+pub(crate) struct WrongResult<'a> {
+    pub(crate) workload: &'a Entry,
+    pub(crate) call: &'a Call,
+    /// The node beside the client.
+    pub(crate) node: NodeId,
+    pub(crate) line: &'a str,
+    /// The shape that was expected.
+    pub(crate) why: &'a str,
+}
+
+impl WrongResult<'_> {
+    /// Returns the violation, if the earlier events of the run show that the subject file is right.
+    pub(crate) fn violation(&self, earlier: &[EventRecord]) -> Option<Verdict> {
+        // The history has Kafka's results in another form.
+        if self.workload.name == "kafka" {
+            return None;
+        }
+        let function = codec::usual_name(self.call.function);
+        let example = earlier.iter().rfind(|event| {
+            event.kind == Kind::Ok
+                && codec::usual_name(&event.function) == function
+                && shows_data(function, &event.value)
+        })?;
+
+        let mut sentences = self.describe();
+        sentences.push(format!(
+            "An earlier `{function}` returned {}, so the request and its `result` fit the server.",
+            shown(&example.value.to_string())
+        ));
+        Some(invalid(RESULTS, vec![self.node], sentences))
+    }
+
+    /// Explains the result if the subject file may be wrong.
+    pub(crate) fn doubt(&self) -> Vec<String> {
+        let function = codec::usual_name(self.call.function);
+        let mut sentences = self.describe();
+        sentences.push(format!(
+            "No `{function}` has returned data yet; check `request`, `result` and `absent` in [operation.{function}]."
+        ));
+        sentences
+    }
+
+    fn describe(&self) -> Vec<String> {
+        let line: serde_json::Value = serde_json::from_str(self.line).unwrap_or_default();
+        let (function, result) = (
+            codec::usual_name(self.call.function),
+            line["value"].to_string(),
+        );
+        vec![
+            format!(
+                "{} answered `{function}` with {}",
+                self.node,
+                shown(&result)
+            ),
+            format!("That has the wrong shape: {}.", self.why),
+            format!(
+                "The operation was {}.",
+                shown(&codec::request(self.workload, self.call))
+            ),
+        ]
+    }
+}
+
+/// Returns whether a result has something that the server had stored.
+fn shows_data(function: &str, result: &Value) -> bool {
+    match (result, result.as_items()) {
+        (_, Some(steps)) if function == "txn" => steps.iter().any(
+            |step| matches!(step.as_items(), Some([kind, _, read]) if kind.as_name() == Some("r") && shows_data("read", read)),
+        ),
+        (_, Some(items)) => !items.is_empty(),
+        (Value::Map(entries), _) => !entries.is_empty(),
+        _ => !result.is_nil() && result.as_int() != Some(0),
+    }
+}
