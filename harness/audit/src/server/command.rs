@@ -60,7 +60,7 @@ impl Plan {
         }
         parts.extend(load_flags(
             &self.options_of(Lineage::of(seed).root),
-            self.options.rate_per_s.into(),
+            self.rate_per_s,
             self.availability,
             self.isolation.as_ref(),
         ));

@@ -461,10 +461,10 @@ impl Args {
 }
 
 /// Parses a number of operations per second, which may be a fraction.
-fn rate(text: &str) -> Result<f64, String> {
+pub(super) fn rate(text: &str) -> Result<f64, String> {
     let rate = text.parse().ok();
-    let rate = rate.filter(|rate| (1e-3..=1e6).contains(rate));
-    rate.ok_or_else(|| "expected a number from 0.001 to 1000000".to_owned())
+    let rate = rate.filter(|rate| (1e-3..=f64::from(u32::MAX)).contains(rate));
+    rate.ok_or_else(|| format!("expected a number from 0.001 to {}", u32::MAX))
 }
 
 #[cfg(test)]

@@ -481,7 +481,7 @@ impl Cluster {
     /// # Errors
     /// If the user's program for the operations fails.
     pub(super) fn workload(&self) -> Result<(Workload, Listing), String> {
-        let (entry, options) = (self.plan.workload, &self.plan.options_of(self.seed));
+        let (entry, options) = (self.plan.workload, &self.plan.unpaced_options(self.seed));
         let (of_clients, listing) = match self.plan.settings.own_workload(entry) {
             Some(table) => plugins::workload::build(entry.name, table, options, |command| {
                 self.program(None, command.get_ref(), &BTreeMap::new(), "operations")
@@ -498,9 +498,9 @@ impl Cluster {
                 Listing::default(),
             ),
         };
-        let workload = self
-            .plan
-            .with_commands(of_clients, &self.commands.turns, self.seed);
+        let workload =
+            self.plan
+                .with_commands(self.plan.paced(of_clients), &self.commands.turns, self.seed);
         Ok((workload, listing))
     }
 

@@ -1,6 +1,7 @@
 //! The plan of runs against a subject that a file describes.
 
 mod obligations;
+mod pace;
 mod seeds;
 pub(super) mod turns;
 mod warm;
@@ -63,6 +64,8 @@ pub struct Plan {
     /// True if packets are written to a file. That is possible only if nodes have their own addresses.
     pub captures: bool,
     pub options: workload::Options,
+    /// Operations per second. `options` has this rate rounded up.
+    pub rate_per_s: f64,
     pub nemesis: Selection,
     /// The optional faults that the user has added to `all` or `swarm`.
     pub added: Vec<&'static Family>,

@@ -89,7 +89,7 @@ impl Plan {
             nodes: self.settings.exposed_nodes().max(1),
             noticeable_us,
             longest_us: if is_limited { noticeable_us } else { u64::MAX },
-            operation_us: 1_000_000 / u64::from(self.options.rate_per_s.max(1)),
+            operation_us: self.gap_us(),
             time_scale_us: None,
             recovery_us: 0,
             own_fault_us: self.settings.pace.fault_us,

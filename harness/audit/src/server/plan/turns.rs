@@ -248,15 +248,18 @@ impl Plan {
             };
         }
 
-        let (rate, most) = if self.has_clients() {
-            (self.settings.tables.template.rate(), usize::MAX)
+        let (gap_us, most) = if self.has_clients() {
+            (
+                1_000_000 / u64::from(self.settings.tables.template.rate().max(1)),
+                usize::MAX,
+            )
         } else {
-            (options.rate_per_s, options.operations)
+            (self.gap_us(), options.operations)
         };
         let drivers = Drivers {
             starts: vec![0; turns.all.len()],
             turns: turns.clone(),
-            gap_us: 1_000_000 / u64::from(rate.max(1)),
+            gap_us,
             due_us: 0,
             burst: 0,
             is_done: false,

@@ -149,7 +149,7 @@ fn repeatable(operations: &[Weighted]) -> Arc<[Weighted]> {
 }
 
 /// Returns how many operations are enough for a run whose pace is random.
-fn wanted(options: &Options) -> usize {
+pub(crate) fn wanted(options: &Options) -> usize {
     let expected = u64::from(options.rate_per_s) * options.time_limit_us / 1_000_000;
     let enough = usize::try_from(2 * expected + 1_000).unwrap_or(usize::MAX);
     enough.min(options.operations)

@@ -119,8 +119,8 @@ pub(super) struct Args {
     /// Operations per second, across all clients
     ///
     /// A search multiplies this by 20 during a warm-up, and by up to 6 in some runs.
-    #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = clap::value_parser!(u32).range(1..))]
-    rate: u32,
+    #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = super::maelstrom::rate)]
+    rate: f64,
 
     /// Length of one run [default: 10s without faults, otherwise 20s to 30s; half of that if faults overlap]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]

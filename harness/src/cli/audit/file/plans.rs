@@ -397,23 +397,24 @@ impl Args {
             omissions.push(unused("--level", "it needs a workload of transactions"));
         }
 
-        let mut options = self
-            .load
-            .options(clock, settings.served_nodes(), self.rate, time_limit);
+        let mut options = self.load.options(
+            clock,
+            settings.served_nodes(),
+            self.rate.ceil() as u32,
+            time_limit,
+        );
         if self.load.clients.is_none() && *clock == Clock::Virtual {
             options.concurrency = options.concurrency.max(CLIENTS_MIN);
         }
 
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
-            let mut options = options;
+            let (mut options, mut rate_per_s) = (options, self.rate);
             if let Some((commands, rate)) = settings.load_without_clients(workload) {
                 options.concurrency = self.load.clients.map_or(commands, |_| options.concurrency);
-                options.rate_per_s = if audit.has_usual_rate {
-                    rate
-                } else {
-                    self.rate
-                };
+                if audit.has_usual_rate {
+                    (options.rate_per_s, rate_per_s) = (rate, rate.into());
+                }
             }
             let plan = Plan {
                 settings: settings.clone(),
@@ -423,6 +424,7 @@ impl Args {
                 network,
                 captures: self.pcap,
                 options,
+                rate_per_s,
                 nemesis: faults.nemesis.clone(),
                 added: faults.added.clone(),
                 schedule: faults.schedule.clone(),
