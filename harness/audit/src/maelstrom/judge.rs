@@ -15,6 +15,7 @@ use tribunal_histories::{Digest, EventRecord, History, Trace};
 
 use super::cluster::Cluster;
 use super::plan::Plan;
+use super::recovery;
 use super::setup::WorldSetup;
 use super::violation::PROTOCOL;
 use super::world::{EarlyEnd, MaelstromWorld};
@@ -67,6 +68,9 @@ impl EndedRun {
         world.events.end(took_us);
         let printed = world.events.judged();
         printed.add_evidence(&mut cluster.evidence);
+
+        let (workload, counts) = (plan.world.codec.workload(), &mut cluster.evidence.counts);
+        recovery::count(&world.run_log, workload, plan.affinity(), counts);
 
         Self {
             printed,

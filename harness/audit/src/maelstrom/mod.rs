@@ -29,6 +29,7 @@ mod network;
 mod plan;
 mod process;
 mod real_time;
+mod recovery;
 mod run;
 mod script;
 mod service;

@@ -13,6 +13,7 @@ use tribunal_engine::nemesis::{
     WITHOUT_COPIES,
 };
 use tribunal_engine::obligation::{Need, Obligation};
+use tribunal_engine::subject::Affinity;
 use tribunal_engine::subject::Observed;
 use tribunal_engine::warm::WarmOptions;
 use tribunal_engine::workload;
@@ -185,6 +186,13 @@ impl Plan {
             longer_faults: "raise --time-limit or --fault-interval",
             known_leaders: is_for_leaders.then_some(remedy),
             ..Demands::of_simulation(self.world.codec.workload())
+        }
+    }
+
+    pub(super) fn affinity(&self) -> Affinity {
+        Affinity {
+            clients: self.options.concurrency,
+            nodes: self.world.config.nodes,
         }
     }
 

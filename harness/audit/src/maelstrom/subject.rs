@@ -10,9 +10,7 @@ use tribunal_engine::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
 use tribunal_engine::steps::{Effort, Narration, Steps};
-use tribunal_engine::subject::{
-    Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
-};
+use tribunal_engine::subject::{Artifacts, Description, HistoryCheck, Observed, Repeat, Subject};
 use tribunal_histories::{NodeId, Trace};
 
 use super::Faults;
@@ -30,10 +28,7 @@ impl Subject for Plan {
             has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
             omissions: self.omissions.clone(),
             obligations: self.obligations(),
-            affinity: Some(Affinity {
-                clients: self.options.concurrency,
-                nodes: self.world.config.nodes,
-            }),
+            affinity: Some(self.affinity()),
             determinism_advice: "the program is not deterministic, because it responded differently to the same \
                                  messages in the same order",
             ..Description::new(SUBJECT, self.demands())

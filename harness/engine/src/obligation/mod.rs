@@ -37,6 +37,8 @@ pub enum Obligation {
     Node { workload: String, node: NodeId },
     /// An operation succeeded after all faults had ended.
     FinalOperations,
+    /// One of these operations succeeded at a node after its restart.
+    AfterRestart { any_of: Vec<String> },
     /// The exit status of the node's process was examined.
     ExitStatus { node: String },
 
@@ -108,9 +110,10 @@ impl Obligation {
     /// Returns the topic under which `--accept-untested` waives it. Without a topic, it cannot be waived.
     pub fn topic(&self) -> Option<Topic> {
         match self {
-            Self::Node { .. } | Self::FinalOperations | Self::ExitStatus { .. } => {
-                Some(Topic::Nodes)
-            }
+            Self::Node { .. }
+            | Self::FinalOperations
+            | Self::AfterRestart { .. }
+            | Self::ExitStatus { .. } => Some(Topic::Nodes),
             Self::Success
             | Self::Workload { .. }
             | Self::Operation { .. }

@@ -92,6 +92,7 @@ impl Unmet {
             Obligation::FinalOperations => {
                 "no operation succeeded after the faults: give the workload more operations, or final ones".to_owned()
             }
+            Obligation::AfterRestart { .. } => format!("no {names} succeeded at a node after its restart: see the logs, or raise --fault-interval"),
             Obligation::ExitStatus { .. } => {
                 format!("the exit status of {names} was never seen, so a crash could go unnoticed: see its log")
             }
@@ -161,7 +162,9 @@ fn name(obligation: &Obligation) -> String {
         Obligation::Runs { requested } => counted(*requested, "run"),
         Obligation::Seeds { requested } => counted(*requested, "seed"),
         Obligation::Node { node, .. } => node.to_string(),
-        Obligation::Operation { any_of, .. } => any_of.join(" or "),
+        Obligation::Operation { any_of, .. } | Obligation::AfterRestart { any_of } => {
+            any_of.join(" or ")
+        }
         Obligation::Assertion { message: name } | Obligation::Probe { name } => format!("“{name}”"),
         Obligation::WorkloadProbe { workload, name } => format!("“{name}” of {workload}"),
         Obligation::ClusterProperty { id, name } if id != name => format!("{name} ({id})"),

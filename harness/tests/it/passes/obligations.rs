@@ -198,3 +198,29 @@ fn a_campaign_does_not_vouch_for_a_changed_subject() {
          1 campaign run night",
     );
 }
+
+/// A Maelstrom program with unique ids. With an argument, it refuses every request after its first restart.
+const IDS: &str = r#"
+import json, os, sys
+path = os.environ["TRIBUNAL_NODE_DIR"] + "/starts"
+with open(path, "a") as file:
+    file.write(".")
+starts = os.path.getsize(path)
+for count, line in enumerate(sys.stdin):
+    message = json.loads(line)
+    kind = message["body"]["type"]
+    body = {"type": kind + "_ok", "id": f"{starts}-{count}", "in_reply_to": message["body"]["msg_id"]}
+    if kind != "init" and starts > 1 and sys.argv[1:]:
+        body.update(type="error", code=11)
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_maelstrom_program_must_work_after_its_restart() {
+    let audit = "audit maelstrom -w unique-ids --nodes 1 --faults kill --seed 0 --virtual-time -- python3 -S ids.py";
+    Place::with("ids.py", IDS).run_all(&format!(
+        "0 {audit}
+         2 {audit} stuck => no generate succeeded at a node after its restart"
+    ));
+}

@@ -1,0 +1,73 @@
+//! Counts the operations that succeed after a restart.
+//!
+//! For example, n1 accepts writes, is killed, and refuses the 12 writes that it gets after its restart. Its final reads
+//! succeed, so the history is linearizable. But the run adds the obligation that writes work after a restart, and no
+//! count for it. Unless another run supplies one, the verdict is unknown.
+
+use std::collections::BTreeSet;
+
+use tribunal_engine::nemesis::Fault;
+use tribunal_engine::obligation::{Counts, Obligation};
+use tribunal_engine::subject::Affinity;
+use tribunal_engine::system::RunLog;
+use tribunal_engine::workload::Entry;
+use tribunal_histories::{Kind, Process};
+
+/// Fewer failures in one run may be due to other faults, or to an election.
+const FAILURES_MIN: u64 = 5;
+
+/// Adds the counts for each group of operations that the workload depends on.
+pub(super) fn count(log: &RunLog, workload: &Entry, affinity: Affinity, counts: &mut Counts) {
+    for names in workload.evidence {
+        let (successes, failures) = after_restarts(log, names, affinity);
+        if successes > 0 || failures >= FAILURES_MIN {
+            let any_of = names.iter().map(|name| (*name).to_owned()).collect();
+            counts.add(Obligation::AfterRestart { any_of }, successes);
+        }
+    }
+}
+
+/// Counts the successes and failures of some operations at restarted nodes that had accepted them before. A success also
+/// counts at a node that had only refused them, because that node has taken over.
+fn after_restarts(log: &RunLog, names: &[&str], affinity: Affinity) -> (u64, u64) {
+    let mut restarts = log.faults().iter().filter_map(|(_, fault)| match fault {
+        Fault::Restart { nodes } => Some(nodes),
+        _ => None,
+    });
+    let restart = Fault::Restart {
+        nodes: BTreeSet::new(),
+    }
+    .kind();
+
+    let (mut accepted, mut refused, mut restarted) =
+        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut successes, mut failures, mut has_faults) = (0, 0, false);
+    for event in log.events() {
+        let Process::Client(client) = event.process else {
+            has_faults = true;
+            if *event.function == *restart {
+                let nodes = restarts.next().into_iter().flatten();
+                restarted.extend(nodes.filter(|node| accepted.contains(*node)).copied());
+            }
+            continue;
+        };
+        if event.kind == Kind::Invoke || !names.contains(&&*event.function) {
+            continue;
+        }
+
+        let node = affinity.node_of(client);
+        if event.kind == Kind::Ok {
+            let has_taken_over = has_faults && refused.contains(&node);
+            successes += u64::from(restarted.contains(&node) || has_taken_over);
+            accepted.insert(node);
+            if !has_faults {
+                refused.remove(&node);
+            }
+        } else if restarted.contains(&node) {
+            failures += 1;
+        } else if !has_faults && !accepted.contains(&node) {
+            refused.insert(node);
+        }
+    }
+    (successes, failures)
+}
