@@ -30,6 +30,8 @@ pub enum Obligation {
     Runs { requested: u64 },
     /// This many seeds were run.
     Seeds { requested: u64 },
+    /// A run reached its end, although an accepted failure ends others.
+    CompleteRun,
     /// A kept failure ran, and no longer fails.
     Kept { id: String },
 
@@ -114,7 +116,8 @@ impl Obligation {
             | Self::FinalOperations
             | Self::AfterRestart { .. }
             | Self::ExitStatus { .. } => Some(Topic::Nodes),
-            Self::Success
+            Self::CompleteRun
+            | Self::Success
             | Self::Workload { .. }
             | Self::Operation { .. }
             | Self::LargeValue

@@ -84,6 +84,7 @@ impl Unmet {
         let names = self.names();
         match self.obligation() {
             Obligation::Runs { .. } | Obligation::Seeds { .. } => format!("none of the {names} ran"),
+            Obligation::CompleteRun => "an accepted failure ended every run early: fix it, or leave out the faults that cause it".to_owned(),
             Obligation::Kept { .. } => format!("the kept failure {names} did not run"),
 
             Obligation::Node { .. } => {

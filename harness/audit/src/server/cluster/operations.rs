@@ -348,7 +348,7 @@ impl SystemUnderTest for Cluster {
 
     fn call(&mut self, invocation: &Invocation) {
         let (thread, call) = (invocation.thread, &invocation.call);
-        self.sabotage_disks();
+        self.sabotage_nodes();
         if thread >= self.plan.clients() {
             return self.call_command(invocation);
         }

@@ -60,7 +60,7 @@ impl Cluster {
     }
 
     /// Does what is due before an operation. Odd seeds crash halfway, for workloads without final reads.
-    pub(super) fn sabotage_disks(&mut self) {
+    pub(super) fn sabotage_nodes(&mut self) {
         if self.plan.trial.is_none() || !self.has_begun {
             return;
         }

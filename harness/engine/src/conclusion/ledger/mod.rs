@@ -9,6 +9,7 @@ pub mod events;
 
 use tribunal_checkers::Answer;
 
+use crate::coverage::Coverage;
 use crate::evidence::{Effect, Evidence, Omission};
 use crate::nemesis::Capability;
 use crate::obligation::{Cause, Need, Obligation, Row};
@@ -59,6 +60,21 @@ pub(super) fn of_sweep(
         if totals.operations.ok == 0 {
             return rows;
         }
+    }
+
+    // Only complete runs have coverage.
+    let has_complete_run = totals
+        .coverage
+        .values()
+        .any(|it| *it != Coverage::default());
+    if !has_complete_run
+        && totals
+            .evidence
+            .omissions
+            .contains(&Omission::KnownFailureEndedRun)
+    {
+        rows.push(Row::new(Obligation::CompleteRun, Need::Required, 0));
+        return rows;
     }
 
     let planned = Vec::from_iter(described.iter().flat_map(|it| &it.obligations));
