@@ -219,7 +219,7 @@ impl Needs {
             let kinds = kinds(fault);
             let is_hit = |group| kinds.iter().any(|kind| self.has(kind, group));
             let mut rest = fault.clone();
-            let Some(nodes) = targets_mut(&mut rest).filter(|_| !fault.is_end()) else {
+            let (false, Some(nodes)) = (fault.is_end(), targets_mut(&mut rest)) else {
                 if !is_hit(None) {
                     faults.push((*at_us, fault.clone()));
                 }

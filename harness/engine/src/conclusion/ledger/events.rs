@@ -32,7 +32,7 @@ pub fn rows<'a>(
     let any = Row::new(Obligation::Events, Need::Required, checks);
     let mut rows = vec![any.or_because(Cause::Events(events))];
     // Without events, the other rows would only repeat that.
-    let Some(coverage) = coverage.filter(|_| events > 0) else {
+    let Some(coverage) = coverage.filter(|it| !it.events.is_empty()) else {
         return rows;
     };
 

@@ -97,7 +97,9 @@ pub(super) fn of_sweep(
         }
         rows.push(Row::new(Obligation::AnyFault, Need::Required, count));
     }
-    if let Some(subject) = described.last().filter(|_| totals.runs >= THOROUGH_RUNS) {
+    if totals.runs >= THOROUGH_RUNS
+        && let Some(subject) = described.last()
+    {
         rows.extend(subject.rare_probes.iter().map(|name| {
             let probe = Obligation::Probe {
                 name: (*name).to_owned(),
