@@ -261,6 +261,7 @@ pub(crate) enum NodeOrder {
     Disk(Host, DiskKind, String),
     ListOutside(Host),
     ListThreads(Host),
+    ListDeaths(Host),
     Report(PathBuf),
 }
 
@@ -324,6 +325,12 @@ pub fn order_disk(host: Host, kind: DiskKind, text: String) -> io::Result<String
 /// Lists the files that a node with a disk has changed elsewhere during the test.
 pub fn files_outside(host: Host) -> io::Result<Vec<(String, OutsideUse)>> {
     order(NodeOrder::ListOutside(host))?;
+    Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
+}
+
+/// Lists the signals of which the processes of a node have died during the test, including children of any depth.
+pub fn deaths(host: Host) -> io::Result<Vec<i32>> {
+    order(NodeOrder::ListDeaths(host))?;
     Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
 }
 

@@ -30,8 +30,23 @@ pub(crate) enum Occasion {
     Shutdown(NodeId),
     /// The node's disk was full or had errors.
     BadDisk(NodeId),
+    /// A process below the node has crashed, and the node has survived that.
+    Child(NodeId),
     /// The client with this number.
     Client(usize),
+}
+
+impl Occasion {
+    pub(crate) fn node(self) -> Option<NodeId> {
+        match self {
+            Self::Running(node)
+            | Self::Stop(node)
+            | Self::Shutdown(node)
+            | Self::BadDisk(node)
+            | Self::Child(node) => Some(node),
+            Self::Client(_) => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -146,6 +161,7 @@ impl Crash {
             (None, Occasion::Running(_)) => self.last_line.as_ref().unwrap_or(&self.status).clone(),
             (None, Occasion::Stop(_) | Occasion::Shutdown(_)) => format!("{cause} while stopping"),
             (None, Occasion::BadDisk(_)) => format!("{cause} after a disk error"),
+            (None, Occasion::Child(_)) => format!("{cause} in a child process"),
             (None, Occasion::Client(_)) => format!("{cause} in a client"),
         }
     }
@@ -156,32 +172,30 @@ impl Crash {
             Occasion::Stop(node) => format!("{node} crashed in a graceful stop"),
             Occasion::Shutdown(node) => format!("{node} crashed in the shutdown after the run"),
             Occasion::BadDisk(node) => format!("{node} crashed on a full or failing disk"),
+            Occasion::Child(node) => format!("a child process of {node} crashed"),
             Occasion::Client(number) => format!("client {number} crashed"),
         };
         format!("{what} ({})", self.status)
     }
 
     pub(crate) fn verdict(&self) -> Verdict {
-        let (node, rule) = match self.occasion {
-            Occasion::Running(node) => (
-                Some(node),
-                "No fault killed it, so it should have kept running.",
-            ),
-            Occasion::Stop(node) | Occasion::Shutdown(node) => (
-                Some(node),
-                "After its stop signal, a node may exit with any code, but must not crash.",
-            ),
-            Occasion::BadDisk(node) => (
-                Some(node),
-                "After a disk error, a node may exit or abort on purpose, but must not crash.",
-            ),
-            Occasion::Client(_) => (
-                None,
-                "No fault does that, so the defect is in the client program or in its libraries.",
-            ),
+        let rule = match self.occasion {
+            Occasion::Running(_) => "No fault killed it, so it should have kept running.",
+            Occasion::Stop(_) | Occasion::Shutdown(_) => {
+                "After its stop signal, a node may exit with any code, but must not crash."
+            }
+            Occasion::BadDisk(_) => {
+                "After a disk error, a node may exit or abort on purpose, but must not crash."
+            }
+            Occasion::Child(_) => {
+                "No fault does that. A script or a supervisor that survives the crash only hides it."
+            }
+            Occasion::Client(_) => {
+                "No fault does that, so the defect is in the client program or in its libraries."
+            }
         };
         let sentences = vec![self.summary(), rule.to_owned(), self.log.clone()];
-        invalid(PROCESSES, Vec::from_iter(node), sentences)
+        invalid(PROCESSES, Vec::from_iter(self.occasion.node()), sentences)
     }
 
     /// Describes the crash for a verdict that is about another failure.

@@ -165,3 +165,21 @@ fn an_accepted_line_hides_no_other_violation() {
 fn an_accepted_assertion_hides_no_other() {
     accepting_leaves_others("fail one", &[("fail two", ":", "violates assertion: two")]);
 }
+
+#[needs(shell, ptrace)]
+#[test]
+fn a_parent_that_survives_a_crash_does_not_hide_it() {
+    let place = place();
+    let child = |signal| format!(r#"--set 'stopping=sh -c "kill -{signal} \$\$"; exit 0'"#);
+    for time in ["--virtual-time", "--real-time"] {
+        audits(
+            &place,
+            &format!("node.toml {time} --rate 10 --faults none"),
+            &format!(
+                "0 {}\n1 {} => a child process of n1 crashed",
+                child("TERM"),
+                child("SEGV")
+            ),
+        );
+    }
+}

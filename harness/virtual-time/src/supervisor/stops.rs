@@ -329,6 +329,7 @@ impl Supervisor {
         self.journal_exit(process, code, signal);
         let known = self.processes.entry(process).or_default();
         known.has_ended = true;
+        self.nodes.note_death(known.host, signal);
         let parent = known.parent;
         for descriptor in std::mem::take(&mut known.descriptors).into_values() {
             self.kernel.release(descriptor.object);

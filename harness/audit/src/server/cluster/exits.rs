@@ -5,25 +5,33 @@
 //! | a running node | crash, unless a policy restarts it | crash | crash |
 //! | a node that is being stopped | allowed | crash | crash |
 //! | a node with a full or failing disk | allowed | allowed | crash |
+//! | a child process of a node | allowed | crash on SIGABRT, unless disks may fail | crash |
 //! | a client | allowed | crash on SIGABRT | crash |
 
+use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use rustix::process::Signal;
 use tribunal_engine::evidence::Omission;
+use tribunal_engine::nemesis::Capability;
 use tribunal_engine::system::Kill;
 use tribunal_histories::NodeId;
+use tribunal_virtual_time::nodes::deaths;
 
 use super::Cluster;
 use super::client::client_name;
+use crate::Time;
 use crate::config::group::Probe;
+use crate::platform::hosts::host_of_node;
 use crate::platform::process::exit::fatal_signal;
 use crate::platform::process::node::{NodeExit, Stopped};
 use crate::server::crash::{Crash, Occasion, output_since};
 use crate::server::failure::{exited_early, failed, went_to_background};
-use crate::server::logs::reports::{is_deliberate, is_sanitizer_summary, last_words};
+use crate::server::logs::reports::{
+    is_deliberate, is_sanitizer_summary, last_words, signal_in_shell_message,
+};
 use crate::server::violations::Violation;
 
 /// Returns whether a status or a report shows a defect that no disk error excuses.
@@ -178,6 +186,48 @@ impl Cluster {
         if is_defect && (!self.has_bad_disk(node) || is_inexcusable(status, &output)) {
             let log = &self.nodes[node.index()].start.log;
             self.record_crash(Crash::new(occasion, status, log, &output));
+        }
+    }
+
+    /// Records a crash for each node that has survived the fatal signal of a process below it. In real time, only the
+    /// message of a shell shows that.
+    pub(super) fn examine_children(&mut self) {
+        let may_abort = self.damages.had_errors || self.plan.claimed.contains(&Capability::Space);
+        let is_defect = |status: &ExitStatus| {
+            fatal_signal(*status).is_some_and(|it| it.0 != Signal::ABORT || !may_abort)
+        };
+
+        for node in NodeId::all(self.nodes.len()) {
+            if self
+                .violations
+                .crashes()
+                .any(|it| it.occasion.node() == Some(node))
+            {
+                continue;
+            }
+
+            let mut signals = if self.plan.time == Time::Virtual {
+                self.supervised(deaths(host_of_node(node)))
+                    .unwrap_or_default()
+            } else {
+                let output = self.judged_output(node, 0);
+                output
+                    .lines()
+                    .filter_map(signal_in_shell_message)
+                    .map(Signal::as_raw)
+                    .collect()
+            };
+            let stop_signal = self.current_group(node).stop_signal.map(Signal::as_raw);
+            signals.retain(|signal| Some(*signal) != stop_signal);
+
+            if let Some(status) = signals
+                .into_iter()
+                .map(ExitStatus::from_raw)
+                .find(is_defect)
+            {
+                let log = &self.nodes[node.index()].start.log;
+                self.record_crash(Crash::new(Occasion::Child(node), status, log, ""));
+            }
         }
     }
 

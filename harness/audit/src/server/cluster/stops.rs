@@ -119,6 +119,10 @@ impl Cluster {
                 self.examine_stop(node, Occasion::Shutdown(node), &stopped);
             }
         }
+
+        if self.has_begun && !is_aborted {
+            self.examine_children();
+        }
     }
 
     /// Counts how the processes of a node have ended.

@@ -3,6 +3,8 @@
 //! For example, `thread 'worker' panicked at src/log.rs:81:9:` has the signature `panicked at src/log.rs:81:9`. Failures
 //! with different signatures are different findings.
 
+use rustix::process::Signal;
+
 /// The most characters of a signature.
 const SIGNATURE_MAX: usize = 120;
 const LINES_AFTER_TRACE_MAX: usize = 4;
@@ -45,6 +47,25 @@ pub(crate) fn signature(line: &str) -> Option<String> {
             .take(SIGNATURE_MAX)
             .collect(),
     )
+}
+
+/// Returns the fatal signal in the line with which a shell reports the death of its command: `Segmentation fault` from
+/// dash, or `run.sh: line 3: 812 Segmentation fault  ./server` from bash.
+pub(crate) fn signal_in_shell_message(line: &str) -> Option<Signal> {
+    const NAMES: [(&str, Signal); 4] = [
+        ("Segmentation fault", Signal::SEGV),
+        ("Bus error", Signal::BUS),
+        ("Illegal instruction", Signal::ILL),
+        ("Floating point exception", Signal::FPE),
+    ];
+
+    let is_number = |it: char| it.is_ascii_digit() || it == ':' || it == ' ';
+    let of_bash = line
+        .split_once(": line ")
+        .map(|it| it.1.trim_start_matches(is_number));
+    let of_dash = line.trim_end_matches(" (core dumped)");
+    let is_named = |name: &str| of_dash == name || of_bash.is_some_and(|it| it.starts_with(name));
+    NAMES.into_iter().find(|it| is_named(it.0)).map(|it| it.1)
 }
 
 pub(crate) fn is_sanitizer_summary(line: &str) -> bool {

@@ -90,6 +90,8 @@ struct NodeState {
     file_changes: u64,
     /// True if its last write crossed the boundary of a sector.
     can_tear: bool,
+    /// The signals of which its processes have died during the test.
+    deaths: BTreeSet<i32>,
     activity: Activity,
 }
 
@@ -147,9 +149,20 @@ impl Nodes {
             synced: 0,
             file_changes: 0,
             can_tear: false,
+            deaths: BTreeSet::new(),
             activity: Activity::default(),
         });
         Ok(())
+    }
+
+    /// Records the signal of which a process has died, or nothing for 0.
+    pub(super) fn note_death(&mut self, host: Host, signal: i32) {
+        if signal != 0
+            && self.begun.is_some()
+            && let Some(index) = self.index_of(host)
+        {
+            self.nodes[index].deaths.insert(signal);
+        }
     }
 
     /// Counts a call that changes a name or empties a file, and returns its duration.
@@ -212,6 +225,11 @@ impl Supervisor {
             NodeOrder::ListOutside(host) => {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
                 let reply = serde_json::json!(self.nodes.nodes[index].outside.list());
+                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+            }
+            NodeOrder::ListDeaths(host) => {
+                let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
+                let reply = serde_json::json!(self.nodes.nodes[index].deaths);
                 fs::write(REPLY, reply.to_string()).map_err(errno)?;
             }
             NodeOrder::ListThreads(host) => {
