@@ -116,6 +116,7 @@ pub(super) const QUEUE: Entry = Entry {
         probe::succeeded("the queue was emptied at the end", "drain"),
     ],
     evidence: &[&["enqueue"], &["dequeue", "drain"]],
+    expected: &["dequeue"],
     operations: |_| numbered("enqueue", "dequeue", 400_000),
     final_read: "drain",
     ..SET

@@ -89,9 +89,9 @@ impl Record {
         self.attempts.values().filter(|it| it.has_succeeded).count()
     }
 
-    /// Returns whether a node must accept it although another one does. That is not so if there is only one primary.
-    fn is_expected_at(&self, node: NodeId) -> bool {
-        self.worked.contains(&node) && self.worked_at_first.len().max(self.successes()) > 1
+    /// Returns whether every node must accept it, because several do at a time. Otherwise there may be one primary.
+    fn is_expected_everywhere(&self) -> bool {
+        self.worked_at_first.len().max(self.successes()) > 1
     }
 }
 
@@ -173,11 +173,13 @@ impl Kinds {
         self.required().filter_map(move |(name, record)| {
             let works = record.successes() > 0;
             let Some(attempts) = record.attempts.get(&node) else {
-                return (!works || record.worked.contains(&node)).then_some((name, 0));
+                let is_due =
+                    !works || record.worked.contains(&node) || record.is_expected_everywhere();
+                return is_due.then_some((name, 0));
             };
 
             let is_settled = if works {
-                attempts.refusals > 0 || !record.is_expected_at(node)
+                attempts.refusals > 0 || !record.is_expected_everywhere()
             } else {
                 self.is_own && attempts.refusals >= REFUSALS_MAX
             };
@@ -231,8 +233,8 @@ impl Kinds {
 
     /// Judges a kind that has succeeded at some nodes.
     fn problem_of_node(&self, record: &Record, nodes: usize) -> Option<Problem> {
-        let (node, attempts) = record.attempts.iter().find(|(node, it)| {
-            !it.has_succeeded && it.refusals == 0 && record.is_expected_at(**node)
+        let (node, attempts) = record.attempts.iter().find(|(_, it)| {
+            !it.has_succeeded && it.refusals == 0 && record.is_expected_everywhere()
         })?;
 
         let is_alone = record.successes() + 1 == nodes && nodes > 2;
@@ -241,8 +243,9 @@ impl Kinds {
         let mut all = self.records.values().filter_map(|it| it.attempts.get(node));
         let serves = all.any(|it| it.has_succeeded);
 
+        let has_worked = record.worked.contains(node);
         let (node, error) = (Some(*node), attempts.error.clone());
-        if is_alone && is_silent {
+        if is_alone && is_silent && has_worked {
             Some(Problem::Stuck { node, error })
         } else {
             serves.then_some(Problem::Failing { node, error })
@@ -314,6 +317,8 @@ mod tests {
         assert_eq!(problems("cas", "ooo", "fff"), failing(None));
         assert_eq!(problems("write", "ooo", "oto"), stuck(Some(NodeId(1))));
         assert_eq!(problems("write", "ooo", "ofo"), failing(Some(NodeId(1))));
+        assert_eq!(problems("write", "ofo", "ofo"), failing(Some(NodeId(1))));
+        assert_eq!(problems("write", "oto", "oto"), failing(Some(NodeId(1))));
         assert_eq!(problems("cas", "ooo", "ofo"), []);
     }
 }
