@@ -131,7 +131,8 @@ impl Regressions {
                 && !entry.id.is_empty()
                 && !folder.join(&entry.test).exists()
                 && !self.path.with_file_name(&entry.test).exists()
-                && again::folder_of(entry, &self.path).is_none()
+                // A file of that name in another folder would have its own regression file.
+                && (is_beside || again::folder_of(entry, &self.path).is_none())
         };
         let orphans: Vec<_> = self
             .others
