@@ -195,6 +195,8 @@ pub enum Cause {
     },
     /// This many faults ended too early.
     TooShort { faults: u64, remedy: String },
+    /// Every graceful stop ended in a kill.
+    StopsTimedOut,
     /// The sweep ended after this many runs or seeds.
     Ended { done: u64, is_out_of_time: bool },
     /// The nodes reported this many events.

@@ -53,6 +53,7 @@ impl fmt::Display for Unmet {
                 grouped(*done),
                 self.names()
             ),
+            Cause::StopsTimedOut => "no graceful stop was tested, because each ended in a kill".to_owned(),
             Cause::Events(0) => {
                 "no node reported a protocol event; check that the nodes flush their output, and that the patterns match".to_owned()
             }

@@ -64,7 +64,7 @@ pub(super) fn describe(omission: &Omission) -> String {
             counted(*read as u64, "line")
         ),
         Omission::FinalOperationFailed { operation } => {
-            format!("after the faults, no client got an answer to `{operation}`")
+            format!("after the faults, no client got an answer to `{operation}`: see its errors in live/SEED/history.jsonl")
         }
         Omission::OperationNotRecovered { operation, node, error } => {
             let place = node.as_ref().map_or(String::new(), |node| format!(" at {node}"));

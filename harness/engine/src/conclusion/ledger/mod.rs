@@ -11,7 +11,7 @@ use tribunal_checkers::Answer;
 
 use crate::coverage::Coverage;
 use crate::evidence::{Effect, Evidence, Omission};
-use crate::nemesis::Capability;
+use crate::nemesis::{Capability, STOP};
 use crate::obligation::{Cause, Need, Obligation, Row};
 use crate::regression::{Standing, State};
 use crate::subject::{Description, Sampling, Subject};
@@ -97,6 +97,7 @@ pub(super) fn of_sweep(
         }
         rows.push(Row::new(Obligation::AnyFault, Need::Required, count));
     }
+    explain_stops(&mut rows, &totals.evidence);
     if totals.runs >= THOROUGH_RUNS
         && let Some(subject) = described.last()
     {
@@ -116,6 +117,23 @@ pub(super) fn of_sweep(
         }
     }
     distinct
+}
+
+/// Gives the rows that lack graceful stops their cause, if stops were injected but timed out. More seeds would not help.
+fn explain_stops(rows: &mut [Row], evidence: &Evidence) {
+    let mut omissions = evidence.omissions.iter();
+    if !omissions.any(|it| matches!(it, Omission::StopTimedOut { .. })) {
+        return;
+    }
+
+    let name = STOP.to_owned();
+    let lacking = [Obligation::AnyFault, Obligation::Fault { name }];
+    for row in rows
+        .iter_mut()
+        .filter(|row| lacking.contains(&row.obligation))
+    {
+        *row = row.clone().or_because(Cause::StopsTimedOut);
+    }
 }
 
 /// Returns the rows of a subject's workload. Only some seeds run a sampled subject, so it need not have run.

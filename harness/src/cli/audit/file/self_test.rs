@@ -235,7 +235,9 @@ fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) ->
     // Nodes that are down make operations fail, which does not show that a checker can.
     let is_outage = |row: &&Row| matches!(row.control, Control::NodesDown | Control::IdleGroup(_));
     if caught.iter().all(is_outage) {
-        doubts.push(Doubt::Incomplete("no planted bug was caught".to_owned()));
+        doubts.push(Doubt::Incomplete(
+            "no checker caught a planted bug".to_owned(),
+        ));
     }
 
     let applicable = counted(applicable.len() as u64, "applicable control");
