@@ -323,6 +323,13 @@ pub fn with_signature(mut verdict: Verdict, signature: &str) -> Verdict {
     verdict
 }
 
+/// Returns the text that [`with_signature`] has added.
+#[doc(hidden)]
+pub fn signature_of(verdict: &Verdict) -> Option<&str> {
+    let part = verdict.parts.iter().find(|it| it.checker == SIGNATURE)?;
+    part.sentences.first().map(String::as_str)
+}
+
 fn broken(violation: &Violation, observations: u64) -> Verdict {
     let rule =
         property(violation.property).map(|info| format!("{}: {}.", info.name, info.statement));

@@ -39,6 +39,9 @@ pub(super) struct Hang {
     pub(super) threads: Vec<Vec<ThreadState>>,
     /// The largest jump of a clock in the run.
     pub(super) clock_jump: Duration,
+    /// The other kinds of operations that are stuck. Each is a failure of its own.
+    #[serde(default)]
+    pub(super) others: Vec<Self>,
 }
 
 impl Hang {
@@ -52,7 +55,7 @@ impl Hang {
         };
         let failure = match (&self.operation, &self.error) {
             (Some(operation), _) => format!("completed no `{operation}`"),
-            (None, Some(_)) => "failed every request".to_owned(),
+            (None, Some(_)) => "failed every final read".to_owned(),
             (None, None) => "answered nothing".to_owned(),
         };
         let error = self

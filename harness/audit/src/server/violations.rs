@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::assertions::VIOLATED;
-use tribunal_engine::judge::{Judged, with_signature};
+use tribunal_engine::judge::{Judged, signature_of, with_signature};
 
 use super::crash::Crash;
 use super::failure::PROCESSES;
@@ -61,6 +61,7 @@ impl Violation {
         match self {
             Self::Crash(crash) => Some(crash.signature()),
             Self::Report { signature, .. } => Some(signature.clone()),
+            Self::Progress(verdict) => signature_of(verdict).map(str::to_owned),
             _ => None,
         }
     }

@@ -165,10 +165,8 @@ impl Cluster {
     fn report(&mut self, operation: String, problem: Problem) {
         let omission = match problem {
             Problem::Stuck { node, error } if self.can_prove_hang() => {
-                if self.hang.is_none() {
-                    let nodes = node.map_or_else(|| self.client_nodes(), |node| [node].into());
-                    self.record_hang(nodes.into_iter().collect(), Some(operation), Some(&error));
-                }
+                let nodes = node.map_or_else(|| self.client_nodes(), |node| [node].into());
+                self.record_hang(nodes.into_iter().collect(), Some(operation), Some(&error));
                 return;
             }
             Problem::Stuck { node, error } | Problem::Failing { node, error } => {
@@ -215,13 +213,19 @@ impl Cluster {
             Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),
             _ => 0,
         });
-        self.hang = Some(Hang {
+        let hang = Hang {
             threads: NodeId::all(self.nodes.len()).map(threads_of).collect(),
             is_total: self.client_nodes().len() == nodes.len(),
             nodes,
             operation,
             error: error.map(error_text),
             clock_jump: Duration::from_micros(jumps.max().unwrap_or_default()),
-        });
+            others: Vec::new(),
+        };
+
+        match &mut self.hang {
+            Some(first) => first.others.push(hang),
+            None => self.hang = Some(hang),
+        }
     }
 }

@@ -9,9 +9,10 @@ use super::Judge;
 use crate::embedded;
 
 impl Judge<'_> {
-    /// Adds the verdict on a hang.
+    /// Adds a verdict for each hang.
     pub(super) fn add_hang(&self, judged: &mut Judged) {
-        if let Some(hang) = &self.run.hang {
+        let others = self.run.hang.iter().flat_map(|first| &first.others);
+        for hang in self.run.hang.iter().chain(others) {
             judged
                 .parts
                 .push(hang.judge(&self.plan.settings, &self.folder));
