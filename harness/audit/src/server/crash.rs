@@ -8,6 +8,7 @@ use std::process::ExitStatus;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_engine::regression::in_group;
 use tribunal_histories::NodeId;
 
 use super::failure::PROCESSES;
@@ -61,6 +62,9 @@ pub(crate) struct Crash {
     report: Option<String>,
     /// Without one, the last exception or line of a program that has chosen to exit.
     last_line: Option<String>,
+    /// The group of its node, if the subject has several.
+    #[serde(default)]
+    pub(crate) group: Option<String>,
 }
 
 /// A crash as earlier releases have recorded it.
@@ -83,6 +87,7 @@ impl From<EarlierCrash> for Crash {
             log: earlier.log,
             report: earlier.signature,
             last_line: earlier.last_line,
+            group: None,
         }
     }
 }
@@ -133,6 +138,7 @@ impl Crash {
                 (Some((_, name)), Some(_)) => format!("{status}, a shell's code for {name}"),
                 _ => status.to_string(),
             },
+            group: None,
             signal: signal.map(|(_, name)| name.to_owned()),
             report: may_follow_report.then(|| last_words(output)).flatten(),
             last_line: exception.or(last_line).map(str::to_owned),
@@ -153,8 +159,21 @@ impl Crash {
         self.signal.is_some() || self.report.is_some()
     }
 
+    /// Returns whether the process died of the same fatal signal as one with this status.
+    pub(crate) fn has_signal_of(&self, status: ExitStatus) -> bool {
+        fatal_signal(status).is_some_and(|it| self.signal.as_deref() == Some(it.1))
+    }
+
     /// Returns what tells it from other crashes. Regression files depend on it.
     pub(crate) fn signature(&self) -> String {
+        match &self.group {
+            // A report names its place in the program, which an exit status does not.
+            Some(group) if self.report.is_none() => in_group(group, &self.cause()),
+            _ => self.cause(),
+        }
+    }
+
+    fn cause(&self) -> String {
         let cause = self.signal.as_ref().unwrap_or(&self.status);
         match (&self.report, self.occasion) {
             (Some(report), _) => report.clone(),

@@ -19,7 +19,7 @@ pub use self::excuse::{Excusing, known_in};
 pub use self::needs::{Injected, Needs};
 pub use self::rerun::Rerun;
 pub use self::standing::{Standing, State};
-pub use self::symptom::Symptom;
+pub use self::symptom::{Symptom, in_group};
 use crate::script::Script;
 
 /// An entry of a regression [file](mod@file).

@@ -20,6 +20,9 @@ use crate::judge::{Outcomes, SIGNATURE, violated_by};
 const LOST: &str = "lost write";
 const STALE: &str = "stale or inconsistent result";
 
+/// The words around the group in a signature. A symptom keeps no punctuation.
+const AROUND_GROUP: (&str, &str) = ("in ", " group ");
+
 const WORDS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +30,12 @@ pub struct Symptom {
     pub property: String,
     /// Empty if the property fails in only one way.
     pub detail: String,
+}
+
+/// Adds the group of a node to the signature of its failure, so that accepting it excuses no other group.
+pub fn in_group(group: &str, signature: &str) -> String {
+    let (before, after) = AROUND_GROUP;
+    format!("{before}{group}{after}{signature}")
 }
 
 /// Returns the verdicts of a run's checkers.
@@ -115,7 +124,18 @@ impl Symptom {
 
     /// Returns whether a bug with this symptom explains another. A stale read never explains a lost write.
     pub fn covers(&self, other: &Self) -> bool {
-        self == other || self.group() == *other
+        self == other || self.group() == *other || self.lacks_group_of(other)
+    }
+
+    /// Returns whether another symptom only adds [its group](in_group), which earlier releases did not record.
+    fn lacks_group_of(&self, other: &Self) -> bool {
+        let grouped = other.detail.strip_prefix(AROUND_GROUP.0);
+        let Some((_, detail)) = grouped.and_then(|it| it.split_once(AROUND_GROUP.1)) else {
+            return false;
+        };
+        let is_cut = other.detail.split(' ').count() >= WORDS_MAX;
+        self.property == other.property
+            && (self.detail == detail || is_cut && self.detail.starts_with(detail))
     }
 }
 

@@ -183,3 +183,59 @@ fn a_parent_that_survives_a_crash_does_not_hide_it() {
         );
     }
 }
+
+#[needs(ptrace)]
+#[test]
+fn an_accepted_crash_excuses_only_its_group() {
+    let place = place();
+    let group = |name: &str| {
+        format!(
+            "[group.{name}]\ncommand = ['sh', '{{here}}/node.sh', ':', '[ {name} != {{running}} ] || segv']\n"
+        )
+    };
+    let subject = place.read("node.toml");
+    let (start, end) = (
+        subject.find("[node]").unwrap(),
+        subject.find("[health]").unwrap(),
+    );
+    let groups = group("api") + &group("worker");
+    place.write(
+        "node.toml",
+        subject
+            .replace(&subject[start..end], &groups)
+            .replace("nodes = 1", ""),
+    );
+
+    let audit = format!("{AUDIT} --faults none --seed 0");
+    audits(&place, &audit, "1 --set running=worker => n2 crashed");
+    place.run("keep --accept known").with(0);
+    audits(
+        &place,
+        &audit,
+        "0 --set running=worker
+         1 --set running=api => n1 crashed",
+    );
+
+    // Earlier releases recorded no group.
+    let file = "tribunal-regressions.txt";
+    place.write(file, place.read(file).replace("in worker group ", ""));
+    audits(&place, &audit, "0 --set running=worker");
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_accepted_crash_in_the_shutdown_hides_no_crash_of_a_child() {
+    let place = place();
+    let audit = format!("{AUDIT} --faults none --seed 0 --set stopping=segv");
+    audits(
+        &place,
+        &audit,
+        "1 --set running=: => crashed in the shutdown",
+    );
+    place.run("keep --accept known").with(0);
+    audits(
+        &place,
+        &audit,
+        r#"1 --set 'running=sh -c "kill -SEGV \$\$"' => a child process of n1 crashed"#,
+    );
+}

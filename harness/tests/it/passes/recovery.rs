@@ -18,7 +18,7 @@ ports = []
 [client]
 command = ["sh", "{here}/client.sh", "{data.store}", "{how}"]
 timeout_ms = 200
-workloads = ["register", "unique-ids", "own"]
+workloads = ["register", "unique-ids", "own", "kv"]
 
 [workload.own]
 operations = ["sh", "{here}/list.sh", "{length}", "{final}"]
@@ -43,7 +43,8 @@ while read -r line; do
     [ -e value ] && read -r value < value || value=null
     [ "$how" != stale ] || [ -e failed ] || { : > failed; echo '{"type": "fail"}'; continue; }
     case $how$line in
-        hang*write*) ;;
+        hang*write* | hang*delete* | partly*delete*) ;;
+        *delete*) echo null > value; ok null ;;
         refuse*write* | refuse*generate*) echo '{"type": "fail", "error": "read-only"}' ;;
         ignore*write*) ok null ;;
         *write*) value=${line##*:}; echo "${value%?}" > value; ok "${value%?}" ;;
@@ -143,4 +144,19 @@ fn a_checker_that_holds_eventually_needs_a_final_read() {
         "0 {audit}
          2 {audit} --set final=false => nothing is read after the faults"
     ));
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_accepted_stuck_operation_hides_no_other() {
+    let audit = format!("{AUDIT} --virtual-time --shrink off -w kv --keys 1 --rate 100");
+    register("").run_all(
+        &format!(
+            "1 {audit} --set how=partly => completed no `delete`
+         0 keep --accept known
+         0 {audit} --set how=partly
+         1 {audit} --set how=hang => completed no `write`"
+        )
+        .replace(" --rate 20", ""),
+    );
 }

@@ -77,8 +77,18 @@ impl Cluster {
         Vec::from_iter(lines).join("\n")
     }
 
-    fn record_crash(&mut self, crash: Crash) {
+    fn record_crash(&mut self, mut crash: Crash) {
+        let settings = &self.plan.settings;
+        if settings.groups.len() > 1 {
+            let node = crash.occasion.node();
+            crash.group = node.map(|node| settings.group_of(node).name.clone());
+        }
         self.violations.add(self.phase, Violation::Crash(crash));
+    }
+
+    fn crashes_of(&self, node: NodeId) -> impl Iterator<Item = &Crash> {
+        let crashes = self.violations.crashes();
+        crashes.filter(move |it| it.occasion.node() == Some(node))
     }
 
     /// Lets a node wait until its disk works again.
@@ -174,10 +184,22 @@ impl Cluster {
     pub(super) fn examine_stop(&mut self, node: NodeId, occasion: Occasion, stopped: &Stopped) {
         let is_fatal =
             |status: &&ExitStatus| fatal_signal(**status).is_some_and(|it| it.0 != stopped.signal);
-        let failures = || stopped.statuses.iter().filter(|it| !it.success());
-        let fatal = failures().find(is_fatal);
+        // A child that has crashed earlier is reaped only when its parent exits.
+        let is_earlier = |index, status| {
+            let mut children = self
+                .crashes_of(node)
+                .filter(|it| it.occasion == Occasion::Child(node));
+            index > 0 && children.any(|it| it.has_signal_of(status))
+        };
+        let statuses = stopped.statuses.iter().enumerate();
+        let failures = Vec::from_iter(
+            statuses
+                .filter(|(index, it)| !it.success() && !is_earlier(*index, **it))
+                .map(|it| it.1),
+        );
+        let fatal = failures.iter().copied().find(is_fatal);
         // The script around a server comes first, and says least.
-        let Some(&status) = fatal.or(failures().next_back()) else {
+        let Some(&status) = fatal.or(failures.last().copied()) else {
             return;
         };
 
@@ -198,14 +220,6 @@ impl Cluster {
         };
 
         for node in NodeId::all(self.nodes.len()) {
-            if self
-                .violations
-                .crashes()
-                .any(|it| it.occasion.node() == Some(node))
-            {
-                continue;
-            }
-
             let mut signals = if self.plan.time == Time::Virtual {
                 self.supervised(deaths(host_of_node(node)))
                     .unwrap_or_default()
@@ -220,11 +234,15 @@ impl Cluster {
             let stop_signal = self.current_group(node).stop_signal.map(Signal::as_raw);
             signals.retain(|signal| Some(*signal) != stop_signal);
 
-            if let Some(status) = signals
+            for status in signals
                 .into_iter()
                 .map(ExitStatus::from_raw)
-                .find(is_defect)
+                .filter(is_defect)
             {
+                // The node itself may be the process that has died.
+                if self.crashes_of(node).any(|it| it.has_signal_of(status)) {
+                    continue;
+                }
                 let log = &self.nodes[node.index()].start.log;
                 self.record_crash(Crash::new(Occasion::Child(node), status, log, ""));
             }

@@ -109,6 +109,11 @@ impl Cluster {
     pub(super) fn shut_down_nodes(&mut self) {
         // The nodes of an aborted run may still be failing to start.
         let is_aborted = self.failure.as_ref().map(Verdict::answer) == Some(Answer::Unknown);
+        let is_judged = self.has_begun && !is_aborted;
+        if is_judged {
+            self.examine_children();
+        }
+
         for node in NodeId::all(self.nodes.len()) {
             let group = self.current_group(node);
             let signal = group.stop_signal.unwrap_or(Signal::TERM);
@@ -120,7 +125,7 @@ impl Cluster {
             }
         }
 
-        if self.has_begun && !is_aborted {
+        if is_judged {
             self.examine_children();
         }
     }
