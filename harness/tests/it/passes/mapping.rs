@@ -34,7 +34,9 @@ fn keys_of(place: &Place, path: &[String]) -> Vec<String> {
     let error = Settings::read(place.path().join("probe.toml"), &[]).err();
     let error = error.map(|it| it.to_string()).unwrap_or_default();
 
-    if let Some((_, keys)) = error.split_once("`unknown`, expected") {
+    // The keys of `[logs]` are an enum. Any other enum is a value.
+    let noun = if path == ["logs"] { "variant" } else { "field" };
+    if let Some((_, keys)) = error.split_once(&format!("{noun} `unknown`, expected")) {
         captured(r"`(\w+)`", keys.lines().next().unwrap())
     } else if path == ["faults"] {
         captured(r"(\w+), ", error.split_once("expected ").unwrap().1)
