@@ -21,9 +21,6 @@ use self::kinds::Kinds;
 pub(super) use self::kinds::{Ended, Problem};
 use super::codec::{CRASH, is_read};
 
-/// The longest wait for a node that refuses requests while others serve. It may have become a standby.
-pub(super) const REFUSAL_MAX_US: u64 = 30_000_000;
-
 /// The time that probes or final operations get even if the limit was used up before they began. Their first attempt may
 /// meet a stale connection.
 pub(super) const GRACE_US: u64 = 15_000_000;
@@ -44,8 +41,6 @@ enum Response {
 pub(super) struct Patience {
     /// For an answer to the final operations. `None` if they are not repeated.
     pub(super) finals_us: Option<u64>,
-    /// For a node that refuses them while others serve.
-    pub(super) refusal_us: u64,
     /// For the probes. `None` if there are none.
     pub(super) probes_us: Option<u64>,
 }
@@ -217,9 +212,8 @@ impl Recovery {
     fn next_round(&self, now_us: u64) -> Option<Box<dyn Generator>> {
         let (limit_us, request) = self.patience.finals_us.zip(self.request.as_ref())?;
         let (waited_us, unanswered) = (now_us - self.since_us, self.unanswered());
-        let may_return = !unanswered.is_empty()
-            && unanswered.is_subset(&self.served)
-            && waited_us < self.patience.refusal_us.min(limit_us);
+        let may_return =
+            !unanswered.is_empty() && unanswered.is_subset(&self.served) && waited_us < limit_us;
         // A shrunk script may lack the final reads of some nodes.
         let has_failure = self.responses.values().any(|it| *it != Response::Answer);
         if !(has_failure && (may_return || self.seems_hung())) {
@@ -354,7 +348,6 @@ mod tests {
         NodeId::all(3).for_each(|node| recovery.lock().note_served(node, Kind::Ok));
         let patience = Patience {
             finals_us: Some(150 * SECOND),
-            refusal_us: REFUSAL_MAX_US,
             probes_us: None,
         };
         recovery.lock().begin(0, 0, patience);
@@ -407,6 +400,14 @@ mod tests {
             outcome(|_, second| if second < 149 { Error } else { Answer }),
             (vec![], 6)
         );
+        let slow_node = |node, second| {
+            if node == 0 && second < 100 {
+                Error
+            } else {
+                Answer
+            }
+        };
+        assert_eq!(outcome(slow_node), (vec![], 6));
         assert!(
             outcome(|node, _| [Answer, Error, Answer][node])
                 .0

@@ -16,7 +16,7 @@ use crate::output::shown;
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
 use crate::server::hang::Hang;
-use crate::server::recovery::{GRACE_US, Patience, Problem, REFUSAL_MAX_US};
+use crate::server::recovery::{GRACE_US, Patience, Problem};
 use crate::{Time, embedded};
 
 /// How long probes are repeated if the file sets no time, and their failure would prove nothing.
@@ -61,7 +61,6 @@ impl Cluster {
             |limit_us: u64| limit_us.max(faults.settle_us() + limit_us.min(GRACE_US));
         Patience {
             finals_us: limit_us.map(after_settling),
-            refusal_us: declared_us.unwrap_or(REFUSAL_MAX_US),
             probes_us: Some(limit_us.unwrap_or_default().max(short_us)),
         }
     }
