@@ -239,3 +239,16 @@ fn an_accepted_crash_in_the_shutdown_hides_no_crash_of_a_child() {
         r#"1 --set 'running=sh -c "kill -SEGV \$\$"' => a child process of n1 crashed"#,
     );
 }
+
+#[needs(ptrace)]
+#[test]
+fn a_script_does_not_hide_the_crash_of_a_client() {
+    let place = place();
+    let audit = format!("{AUDIT} --faults none");
+    audits(
+        &place,
+        &audit,
+        r#"0 --set 'client=[ $n != 3 ] || exit 1'
+           1 --set 'client=[ $n != 3 ] || sh -c "kill -SEGV \$\$" || exit 1' => SIGSEGV"#,
+    );
+}

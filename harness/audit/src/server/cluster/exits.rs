@@ -265,6 +265,12 @@ impl Cluster {
         let number = self.clients[thread].process;
         let log = self.log(&client_name(number));
         let output = output_since(&log, 0);
+        // A script may turn the crash of its command into an ordinary exit.
+        let reported = output.lines().find_map(signal_in_shell_message);
+        let status = match (fatal_signal(status), reported) {
+            (None, Some(signal)) => ExitStatus::from_raw(signal.as_raw()),
+            _ => status,
+        };
         if fatal_signal(status).is_none() && !output.lines().any(is_sanitizer_summary) {
             return;
         }
