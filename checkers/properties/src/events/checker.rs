@@ -65,6 +65,8 @@ struct Progress {
     committed: Position,
     snapshot: Option<Position>,
     reports_starts: bool,
+    /// True once it has reported an entry that every replica must have.
+    has_entries: bool,
     /// True from the loss of its disk until its next event other than a start.
     is_wiped: bool,
     has_ended: bool,
@@ -156,6 +158,12 @@ impl EventChecker {
             Some((position, _)) => progress.committed = progress.committed.max(position),
             None => {}
         }
+        progress.has_entries |= match action {
+            // In ZAB, only the leader proposes.
+            Some((_, Action::Store(_))) => protocol != Protocol::Zab,
+            Some((_, Action::Apply(_))) => true,
+            _ => false,
+        };
         if self.has_error {
             return Ok(());
         }
@@ -211,7 +219,7 @@ impl EventChecker {
     }
 
     pub(crate) fn finish(&mut self) -> Result<(), Violation> {
-        let Some(family) = self.family.as_ref().filter(|_| !self.has_error) else {
+        let (Some(family), false) = (&self.family, self.has_error) else {
             return Ok(());
         };
         let result = family.finish(&mut self.details.0.cx);
@@ -389,11 +397,18 @@ impl EventChecker {
     /// Returns what was checked, unless no event was reported or expected.
     pub fn coverage(&self) -> Option<EventCoverage> {
         let cx = &self.details.0.cx;
+        let nodes = &self.details.0.nodes;
+        let has_any_entry = nodes.iter().any(|it| it.has_entries);
+        let is_complete = |node: NodeId| nodes[node.index()].has_entries || !has_any_entry;
         Some(EventCoverage {
             protocol: self.family.as_ref()?.protocol,
             has_clock: cx.has_clock,
             nodes: self.active.len(),
-            reporting: self.active.iter().map(|node| cx.name(node)).collect(),
+            reporting: self
+                .active
+                .iter()
+                .map(|node| (cx.name(node), is_complete(node)))
+                .collect(),
             events: cx.events.to_map(),
             checks: cx.checks.to_map(),
             unchecked: cx.unchecked.to_map(),

@@ -1,6 +1,6 @@
 //! What the events of one or more runs have checked, and what they could not.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::protocol_events::Protocol;
@@ -78,9 +78,9 @@ pub struct EventCoverage {
     pub has_clock: bool,
     /// The number of nodes that reported events.
     pub nodes: usize,
-    /// Their names.
+    /// For each of them by name, false if it reported no entry although others did.
     #[serde(default)]
-    pub reporting: BTreeSet<String>,
+    pub reporting: BTreeMap<String, bool>,
     /// The number of events, by name.
     pub events: BTreeMap<String, u64>,
     /// The number of checks, by the name of the property.
@@ -99,7 +99,9 @@ impl EventCoverage {
 
         self.has_clock &= run.has_clock;
         self.nodes = self.nodes.max(run.nodes);
-        self.reporting.extend(run.reporting.iter().cloned());
+        for (node, has_entries) in &run.reporting {
+            *self.reporting.entry(node.clone()).or_default() |= has_entries;
+        }
         add_counts(&mut self.events, &run.events);
         add_counts(&mut self.checks, &run.checks);
         add_counts(&mut self.unchecked, &run.unchecked);

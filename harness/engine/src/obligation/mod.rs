@@ -76,6 +76,8 @@ pub enum Obligation {
     EventsCompared,
     /// The node reported events.
     NodeEvents { node: String },
+    /// The node reported entries, as others did.
+    NodeEntries { node: String },
     /// Events exercised a property, and none of its checks was skipped.
     EventProperty { name: String },
 
@@ -127,6 +129,7 @@ impl Obligation {
             | Self::Events
             | Self::EventsCompared
             | Self::NodeEvents { .. }
+            | Self::NodeEntries { .. }
             | Self::EventProperty { .. } => Some(Topic::Operations),
             Self::AnyFault
             | Self::Fault { .. }
@@ -155,6 +158,7 @@ impl Obligation {
                 | Self::Assertion { .. }
                 | Self::Probe { .. }
                 | Self::NodeEvents { .. }
+                | Self::NodeEntries { .. }
                 | Self::Upgrade { .. }
         )
     }

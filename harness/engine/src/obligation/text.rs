@@ -125,6 +125,7 @@ impl Unmet {
                 "the events of one node cannot be compared: supply those of all nodes".to_owned()
             }
             Obligation::NodeEvents { .. } => format!("there are no events of {names}"),
+            Obligation::NodeEntries { .. } => format!("no entry of {names} was compared: every node must report what it stores or applies"),
             Obligation::EventProperty { .. } => {
                 format!("“{names}” never had anything to check: report its events, or run longer")
             }
@@ -177,6 +178,7 @@ fn name(obligation: &Obligation) -> String {
         | Obligation::OutputProperty { name }
         | Obligation::ClusterProperty { name, .. }
         | Obligation::NodeEvents { node: name }
+        | Obligation::NodeEntries { node: name }
         | Obligation::EventProperty { name }
         | Obligation::Fault { name }
         | Obligation::Progress { fault: name }

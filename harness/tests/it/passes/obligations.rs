@@ -122,6 +122,12 @@ fn every_replica_must_report_events_and_none_may_be_assumed() {
     place.write("n3.txt", applies([1, 2, 3], "n3"));
     audit("2 AUDIT => total-order: 1 gap");
 
+    place.write(
+        "n2.txt",
+        "{\"tribunal\":\"raft/1\",\"event\":\"term\",\"term\":1}\n",
+    );
+    audit("2 AUDIT => no entry of n2 was compared");
+
     place.write("n2.txt", applies([1, 2, 3], "n2"));
     audit("0 AUDIT => 2 raft properties hold");
 }

@@ -33,7 +33,7 @@ impl Judge<'_> {
         // No plan can know which groups print events.
         let events = evidence.events.as_deref();
         let reports =
-            |node: NodeId| events.is_some_and(|it| it.reporting.contains(&node.to_string()));
+            |node: NodeId| events.is_some_and(|it| it.reporting.contains_key(&node.to_string()));
         for obligation in self.plan.event_obligations(reports) {
             evidence.counts.add(obligation, 0);
         }

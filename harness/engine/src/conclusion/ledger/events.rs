@@ -39,7 +39,7 @@ pub fn rows<'a>(
     for obligation in &planned {
         let count = match obligation {
             Obligation::EventsCompared => coverage.nodes.saturating_sub(1) as u64,
-            Obligation::NodeEvents { node } => u64::from(coverage.reporting.contains(node)),
+            Obligation::NodeEvents { node } => u64::from(coverage.reporting.contains_key(node)),
             Obligation::EventProperty { name } => coverage.checks.get(name).copied().unwrap_or(0),
             _ => continue,
         };
@@ -53,6 +53,40 @@ pub fn rows<'a>(
         });
     }
 
+    rows.extend(of_entries(coverage, &planned));
+    add_skipped(&mut rows, coverage, &planned);
+    rows
+}
+
+/// Returns a row for each replica that has reported events, but no entry. It may have been behind all the time, so that
+/// prevents a pass only if the user requires a property.
+fn of_entries(coverage: &EventCoverage, planned: &BTreeSet<&Obligation>) -> Vec<Row> {
+    let has_requirement = planned
+        .iter()
+        .any(|it| matches!(it, Obligation::EventProperty { .. }));
+    let need = if has_requirement {
+        Need::Required
+    } else {
+        Need::Reported
+    };
+
+    let mut rows = Vec::new();
+    for (node, has_entries) in &coverage.reporting {
+        let replica = Obligation::NodeEvents { node: node.clone() };
+        if planned.contains(&replica) || planned.contains(&Obligation::EventsCompared) {
+            let node = node.clone();
+            rows.push(Row::new(
+                Obligation::NodeEntries { node },
+                need,
+                u64::from(*has_entries),
+            ));
+        }
+    }
+    rows
+}
+
+/// Leaves the obligation of each property open for which a check was skipped.
+fn add_skipped(rows: &mut Vec<Row>, coverage: &EventCoverage, planned: &BTreeSet<&Obligation>) {
     for (why, checks) in coverage.unchecked.iter().map(|(why, count)| (*why, *count)) {
         let properties = why.properties(coverage.protocol);
         let property = |name: &str| Obligation::EventProperty {
@@ -79,5 +113,4 @@ pub fn rows<'a>(
         rows.retain(|known| !(is_required && known.obligation == row.obligation && known.is_met()));
         rows.push(row.unless(Some(Cause::Skipped { why, checks })));
     }
-    rows
 }
