@@ -102,25 +102,12 @@ pub fn search_near(
     subject.keep(seed, Some(attempt));
 
     let seen = lock();
-    let undecided = |why: &str| State::Undecided {
-        why: why.to_owned(),
-    };
     let state = match found {
         Some(_) => State::Fails,
-        None if stop() => undecided("interrupted"),
-        None if !is_exact_valid || 4 * seen.valid < count => {
-            let first = seen.reasons.first();
-            let first = first.filter(|it| is_exact_valid || it.0 == 0);
-            undecided(first.map_or("the run did not end", |it| &it.1))
-        }
-        None if !seen.has_trigger_of(script) => State::NotTriggered { runs: count },
-        None => match unrecovered {
-            Some((_, node)) => State::NotRecovered { node },
-            None => State::Passes {
-                runs: seen.valid,
-                undecided: count - seen.valid,
-            },
+        None if stop() => State::Undecided {
+            why: "interrupted".to_owned(),
         },
+        None => seen.state(script, count, is_exact_valid),
     };
     Nearby {
         state,
@@ -203,6 +190,27 @@ impl Seen {
             self.lacks_success = run.history.operations().any(|it| it.outcome != Outcome::Ok);
             self.reasons
                 .insert((number, run.verdict.sentences.join("\n")));
+        }
+    }
+
+    /// Returns what `count` runs without a failure have shown.
+    fn state(&self, script: &Script, count: usize, is_exact_valid: bool) -> State {
+        if !is_exact_valid || 4 * self.valid < count {
+            let first = self.reasons.first();
+            let first = first.filter(|it| is_exact_valid || it.0 == 0);
+            let why = first.map_or("the run did not end", |it| &it.1).to_owned();
+            return State::Undecided { why };
+        }
+        if !self.has_trigger_of(script) {
+            return State::NotTriggered { runs: count };
+        }
+
+        match self.unrecovered.first() {
+            Some(&(_, node)) => State::NotRecovered { node },
+            None => State::Passes {
+                runs: self.valid,
+                undecided: count - self.valid,
+            },
         }
     }
 

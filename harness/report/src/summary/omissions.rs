@@ -74,7 +74,7 @@ pub(super) fn describe(omission: &Omission) -> String {
             format!("after the faults, `{operation}` was only refused ({error}), as it sometimes was before them")
         }
         Omission::OperationNotRetried { operation, .. } => {
-            format!("no `{operation}` was left to try after the faults: let the workload list more of them")
+            format!("no `{operation}` was left to try after the faults: if the workload is your own, list more of them")
         }
         Omission::LogTruncated { .. } => {
             "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()

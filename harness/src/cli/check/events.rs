@@ -36,12 +36,9 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
     interrupt::listen()?;
 
     let files = expand(&args.files)?;
-    let Reading {
-        monitor,
-        events_per_file,
-        stopped,
-    } = read(protocol, &files, args)?;
-    let verdict = Verdict::merge(protocol.name(), Judged::of_cluster(Some(&monitor)).parts);
+    let reading = read(protocol, &files, args)?;
+    let monitor = &reading.monitor;
+    let verdict = Verdict::merge(protocol.name(), Judged::of_cluster(Some(monitor)).parts);
     if let Judgement::Unknown { why, .. } = &verdict.judgement {
         return Err(Failure::usage(why).into());
     }
@@ -72,17 +69,10 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
             folder,
         )
     } else {
-        let doubts = match stopped {
-            Some(why) => vec![Doubt::Incomplete(why)],
-            None => Doubt::among(&obligations(&files, &events_per_file, &coverage)),
-        };
-        let decision = decide(Answer::Valid, doubts, &[]);
+        let decision = decide(Answer::Valid, reading.doubts(&files, &coverage), &[]);
         limits = tribunal_report::json::limits(&decision);
-        let mut report = Report::of_decision(
-            title,
-            &decision,
-            events::held(&coverage).unwrap_or_else(|| "no violation".to_owned()),
-        );
+        let headline = events::held(&coverage).unwrap_or_else(|| "no violation".to_owned());
+        let mut report = Report::of_decision(title, &decision, headline);
         report.facts.extend(events::facts(&coverage));
         (report, publisher.path().map(Path::to_owned))
     };
@@ -103,14 +93,12 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
     publisher.json = Some(vec![line.clone()]);
     publisher.conclusion = limits;
     publisher.conclusion["protocol_events"] = json!(coverage);
-    let exit = publisher.finish(
-        report,
-        if interrupted() {
-            Exit::Interrupted
-        } else {
-            verdict.answer().into()
-        },
-    );
+    let exit = if interrupted() {
+        Exit::Interrupted
+    } else {
+        verdict.answer().into()
+    };
+    let exit = publisher.finish(report, exit);
 
     match &args.evidence {
         Some(path) if path.as_os_str() == "-" => print(&line),
@@ -236,6 +224,15 @@ struct Reading {
     events_per_file: Vec<u64>,
     /// Says how far it came, if it was interrupted or ran out of time.
     stopped: Option<String>,
+}
+
+impl Reading {
+    fn doubts(&self, files: &[PathBuf], coverage: &EventCoverage) -> Vec<Doubt> {
+        match &self.stopped {
+            Some(why) => vec![Doubt::Incomplete(why.clone())],
+            None => Doubt::among(&obligations(files, &self.events_per_file, coverage)),
+        }
+    }
 }
 
 fn read(protocol: Protocol, files: &[PathBuf], args: &Args) -> Result<Reading, Failure> {

@@ -62,20 +62,7 @@ pub(super) fn judge(
             return Observed::new(outcomes, Evidence::default());
         }
     };
-    run.convert_earlier_format(plan.nodes);
-    if let Some(source) = plan.without_evidence {
-        run.discard(source);
-    }
-    if let Some(test) = embedded::host() {
-        (test.restore)(&mut run.events);
-    }
-    if plan.has_clients() {
-        drop_commands(plan, &mut run);
-    }
-    if plan.workload.name == "broadcast" && plan.settings.own_workload(plan.workload).is_none() {
-        let before_final_reads = run.healed_after.unwrap_or(run.events.len());
-        redelivery::excuse(&mut run.events[..before_final_reads]);
-    }
+    prepare(plan, &mut run);
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
     let judge = Judge {
@@ -139,6 +126,25 @@ pub(super) fn judge(
         let _ = timeline::write(&folder, plan, &observed, &journal, false);
     }
     observed
+}
+
+/// Brings a run into the form that the checkers expect.
+fn prepare(plan: &Plan, run: &mut EndedRun) {
+    run.convert_earlier_format(plan.nodes);
+    if let Some(source) = plan.without_evidence {
+        run.discard(source);
+    }
+
+    if let Some(test) = embedded::host() {
+        (test.restore)(&mut run.events);
+    }
+    if plan.has_clients() {
+        drop_commands(plan, run);
+    }
+    if plan.workload.name == "broadcast" && plan.settings.own_workload(plan.workload).is_none() {
+        let before_final_reads = run.healed_after.unwrap_or(run.events.len());
+        redelivery::excuse(&mut run.events[..before_final_reads]);
+    }
 }
 
 /// Returns the verdicts that a function adds to none.

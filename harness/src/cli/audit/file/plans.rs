@@ -14,7 +14,7 @@ use tribunal_audit::world::{ARGUMENTS, is_in_world};
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
-use tribunal_engine::spelling;
+use tribunal_engine::{spelling, workload};
 use tribunal_report::progress::note;
 
 use super::Args;
@@ -387,7 +387,6 @@ impl Args {
         let network = self.network(settings, clock)?;
         let mut omissions = self.fallbacks(settings, network, clock);
         let claimed = self.optional_faults(settings, network, faults, clock, &mut omissions)?;
-        let time_limit = self.time_limit(audit);
         let names = match &*self.workload {
             [] => vec![settings.workloads[0].name],
             names => names.iter().map(|name| name.trim()).collect(),
@@ -397,16 +396,7 @@ impl Args {
             omissions.push(unused("--level", "it needs a workload of transactions"));
         }
 
-        let mut options = self.load.options(
-            clock,
-            settings.served_nodes(),
-            self.rate.ceil() as u32,
-            time_limit,
-        );
-        if self.load.clients.is_none() && *clock == Clock::Virtual {
-            options.concurrency = options.concurrency.max(CLIENTS_MIN);
-        }
-
+        let options = self.options(audit, clock);
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
             let (mut options, mut rate_per_s) = (options, self.rate);
@@ -458,6 +448,20 @@ impl Args {
             return Ok(plans.iter().flat_map(Plan::trials).collect());
         }
         Ok(plans)
+    }
+
+    /// Returns the options that all workloads share.
+    fn options(&self, audit: &Audit, clock: &Clock) -> workload::Options {
+        let mut options = self.load.options(
+            clock,
+            audit.settings.served_nodes(),
+            self.rate.ceil() as u32,
+            self.time_limit(audit),
+        );
+        if self.load.clients.is_none() && *clock == Clock::Virtual {
+            options.concurrency = options.concurrency.max(CLIENTS_MIN);
+        }
+        options
     }
 
     /// Lists what is left out because the audit has another network or kind of time than it would prefer.

@@ -208,20 +208,7 @@ impl Supervisor {
                 self.nodes.timing.preemption_every = 0;
                 self.nodes.timing.rare_work_us = 0;
             }
-            NodeOrder::Signal(host, signal) => {
-                if let Some(index) = self.nodes.index_of(host)
-                    && signal == libc::SIGKILL
-                {
-                    self.nodes.nodes[index].activity = Activity::default();
-                    self.nodes.nodes[index].outside.note_kill();
-                }
-                for process in self.processes_on(host) {
-                    // A process may have been killed together with its parent.
-                    if self.processes.get(&process).is_some_and(|it| !it.has_ended) {
-                        self.force(process, signal);
-                    }
-                }
-            }
+            NodeOrder::Signal(host, signal) => self.signal_node(host, signal),
             NodeOrder::ListOutside(host) => {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
                 let reply = serde_json::json!(self.nodes.nodes[index].outside.list());
@@ -256,6 +243,22 @@ impl Supervisor {
             }
         }
         Ok(())
+    }
+
+    /// Sends a signal to all processes of a host.
+    fn signal_node(&mut self, host: Host, signal: i32) {
+        if let Some(index) = self.nodes.index_of(host)
+            && signal == libc::SIGKILL
+        {
+            self.nodes.nodes[index].activity = Activity::default();
+            self.nodes.nodes[index].outside.note_kill();
+        }
+        for process in self.processes_on(host) {
+            // A process may have been killed together with its parent.
+            if self.processes.get(&process).is_some_and(|it| !it.has_ended) {
+                self.force(process, signal);
+            }
+        }
     }
 
     /// Returns the number of processors that a program sees.
