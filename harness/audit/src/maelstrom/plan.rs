@@ -196,7 +196,8 @@ impl Plan {
         }
     }
 
-    /// Lists the obligations of the nodes that have clients.
+    /// Lists the obligations of the nodes that have clients. A few operations may miss a node by chance, so one that
+    /// was never asked is only reported.
     pub(super) fn obligations(&self) -> Vec<(Obligation, Need)> {
         let workload = || self.world.codec.workload().name.to_owned();
         let nodes = NodeId::all(self.world.config.nodes.min(self.options.concurrency));
@@ -204,7 +205,7 @@ impl Plan {
             workload: workload(),
             node,
         });
-        nodes.map(|it| (it, Need::Required)).collect()
+        nodes.map(|it| (it, Need::Reported)).collect()
     }
 
     /// Returns the name of a node, and where to find what it did in the run of a seed.

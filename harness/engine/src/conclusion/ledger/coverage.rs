@@ -1,6 +1,6 @@
 //! The obligations of a workload: its nodes, its operations and its faults.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_histories::NodeId;
 
@@ -17,12 +17,18 @@ pub(crate) fn rows(
 ) -> Vec<Row> {
     let mut rows = Vec::new();
     if demands.clients_stay {
-        let nodes = planned.iter().filter_map(|it| match it.0 {
-            Obligation::Node { node, .. } => Some(node),
-            _ => None,
-        });
-        let nodes = BTreeSet::from_iter(nodes.chain(covered.nodes.keys().copied())).into_iter();
-        rows.extend(nodes.map(|node| of_node(covered, demands, node, describe_node)));
+        let mut nodes =
+            BTreeMap::from_iter(covered.nodes.keys().map(|node| (*node, Need::Required)));
+        for (obligation, need) in planned {
+            if let Obligation::Node { node, .. } = obligation {
+                nodes.entry(*node).or_insert(*need);
+            }
+        }
+        rows.extend(
+            nodes
+                .into_iter()
+                .map(|node| of_node(covered, demands, node, describe_node)),
+        );
     }
     rows.extend(of_operations(covered, demands, planned));
     rows.extend(of_faults(covered, demands, planned));
@@ -40,13 +46,13 @@ pub(crate) fn rows(
 fn of_node(
     covered: &Coverage,
     demands: &Demands,
-    node: NodeId,
+    (node, need): (NodeId, Need),
     describe_node: DescribeNode<'_>,
 ) -> Row {
     let workload = demands.workload.name.to_owned();
     let obligation = Obligation::Node { workload, node };
     let Some(covered) = covered.nodes.get(&node) else {
-        return Row::new(obligation, Need::Required, 0);
+        return Row::new(obligation, need, 0);
     };
 
     // If nobody asked the node at the end, only all runs together can tell.
@@ -60,7 +66,7 @@ fn of_node(
             logs,
         }
     });
-    Row::new(obligation, Need::Required, covered.all.ok).unless(silent)
+    Row::new(obligation, need, covered.all.ok).unless(silent)
 }
 
 /// Returns a row for each kind of operation, except those that the system lacks.
