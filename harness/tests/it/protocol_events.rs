@@ -78,7 +78,7 @@ fn files_pass_only_with_evidence() {
          0 check -m raft n1.log windows.log => log-matching 3, state-machine-safety 1
          1 check -m raft all.log => violates log-matching
          2 check -m raft n1.log => the events of one node cannot be compared
-         2 check -m raft n1.log n2.log silent.log => silent.log has no events
+         2 check -m raft n1.log n2.log silent.log => there are no events of silent.log
          64 check -m raft silent.log => found no protocol events
          64 check -m raft n1.log ./n1.log => is named twice
          64 check -m raft n1.log typo.log => instrumentation error in typo.log:2: unknown field `idx`

@@ -14,6 +14,7 @@ use tribunal_engine::obligation::Obligation;
 use tribunal_engine::system::drive::Driven;
 use tribunal_histories::{EventRecord, NodeId};
 
+use super::ablation::EvidenceSource;
 use super::assertions::Received;
 use super::cluster::{Cluster, NodeEnds};
 use super::crash::EarlierCrash;
@@ -97,6 +98,18 @@ impl EndedRun {
             let (message, verdict) = (message.to_owned(), self.ending.clone());
             self.violations
                 .add(Phase::Run, Violation::Assertion { message, verdict });
+        }
+    }
+
+    /// Removes what a source has reported.
+    pub(super) fn discard(&mut self, source: EvidenceSource) {
+        match source {
+            EvidenceSource::DiskWrites => self.evidence.counts.remove(&Obligation::DiskWrites),
+            EvidenceSource::Events => self.printed = Default::default(),
+            EvidenceSource::Assertions => self.received = Default::default(),
+            EvidenceSource::ExitStatuses => self.ends.clear(),
+            // These do not run at all.
+            EvidenceSource::Checkers | EvidenceSource::FinalOperations => {}
         }
     }
 
