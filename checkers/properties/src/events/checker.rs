@@ -137,10 +137,9 @@ impl EventChecker {
         let family = self.family.get_or_insert_with(|| {
             let mut family = Family::new(protocol, nodes.len());
             for (node, progress) in NodeId::all(nodes.len()).zip(&*nodes) {
-                family
-                    .applied
-                    .cursor_mut(node)
-                    .set_recovering(progress.reports_starts);
+                // A cluster may not have reported the starts that came before its first event.
+                let has_started = progress.reports_starts || cx.cluster_size.is_some();
+                family.applied.cursor_mut(node).set_recovering(has_started);
             }
             family
         });
