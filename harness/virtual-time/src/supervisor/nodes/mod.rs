@@ -73,6 +73,8 @@ pub(crate) struct Nodes {
     shapes: Shapes,
     traps: Traps,
     preemption: Preemption,
+    /// The signals of which processes have died during the test. A host that takes no faults is not among the `nodes`.
+    deaths: BTreeSet<(Host, i32)>,
 }
 
 #[derive(Debug)]
@@ -90,8 +92,6 @@ struct NodeState {
     file_changes: u64,
     /// True if its last write crossed the boundary of a sector.
     can_tear: bool,
-    /// The signals of which its processes have died during the test.
-    deaths: BTreeSet<i32>,
     activity: Activity,
 }
 
@@ -127,6 +127,7 @@ impl Nodes {
             shapes: Shapes::default(),
             traps: Traps::default(),
             preemption: Preemption::default(),
+            deaths: BTreeSet::new(),
         }
     }
 
@@ -149,7 +150,6 @@ impl Nodes {
             synced: 0,
             file_changes: 0,
             can_tear: false,
-            deaths: BTreeSet::new(),
             activity: Activity::default(),
         });
         Ok(())
@@ -157,11 +157,8 @@ impl Nodes {
 
     /// Records the signal of which a process has died, or nothing for 0.
     pub(super) fn note_death(&mut self, host: Host, signal: i32) {
-        if signal != 0
-            && self.begun.is_some()
-            && let Some(index) = self.index_of(host)
-        {
-            self.nodes[index].deaths.insert(signal);
+        if signal != 0 && self.begun.is_some() {
+            self.deaths.insert((host, signal));
         }
     }
 
@@ -215,8 +212,8 @@ impl Supervisor {
                 fs::write(REPLY, reply.to_string()).map_err(errno)?;
             }
             NodeOrder::ListDeaths(host) => {
-                let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
-                let reply = serde_json::json!(self.nodes.nodes[index].deaths);
+                let deaths = self.nodes.deaths.iter().filter(|it| it.0 == host);
+                let reply = serde_json::json!(Vec::from_iter(deaths.map(|it| it.1)));
                 fs::write(REPLY, reply.to_string()).map_err(errno)?;
             }
             NodeOrder::ListThreads(host) => {
