@@ -147,7 +147,7 @@ fn a_check_that_has_dropped_entries_is_unknown() {
 fn each_operation_of_a_users_workload_must_succeed() {
     let own = "workloads = ['own']\n[workload.own]\nmodel = 'cas-register'\nmix = [{ f = 'read', key = 'x' }, { f = 'cas', key = 'x', value = [1, 2] }]\n";
     let place = store(&format!(
-        "{own}[operation.cas]\nrequest = ['GET', '/x']\nok_if = 'reply == 1'"
+        "{own}[operation.cas]\nrequest = ['GET', '/x']\nok_if = 'reply'"
     ));
     audits(
         &place,
