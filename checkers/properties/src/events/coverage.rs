@@ -7,7 +7,7 @@ use tribunal_histories::protocol_events::Protocol;
 
 use super::rules::{Rule, rules};
 
-/// Why the events did not allow a check. It leaves the obligation of its [properties](Self::properties) open.
+/// The reason for a skipped check. It leaves the obligation of its [properties](Self::properties) open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SkippedCheck {

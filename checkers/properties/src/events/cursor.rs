@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use super::context::{Origin, Position, Witness, position};
 use crate::DiagnosticOnly;
 
-/// How far a node has applied.
+/// The position of a node's state machine.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Cursor {
     /// The last entry that it has applied since its start.
@@ -27,7 +27,7 @@ pub(super) struct Cursor {
     pub(super) reports_snapshots: bool,
 }
 
-/// What a state machine on disk may have had when its node started.
+/// The possible contents of a persistent state machine when its node started.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 enum Disk {
     /// This is the first start that the events show.

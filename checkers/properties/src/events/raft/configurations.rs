@@ -1,6 +1,6 @@
 //! The voters that a node may use for its decisions.
 //!
-//! Implementations differ in whether the old or the new voters decide during a change. So both may, but not for ever:
+//! Implementations differ in whether the old or the new voters decide during a change. Both count until it is complete:
 //!
 //! ```text
 //! configuration n1 n2     after n1 alone; the log ends at 1, so the change is at most entry 2
@@ -18,7 +18,7 @@ pub(super) struct Configurations {
     change: Change,
 }
 
-/// How far the last change has come.
+/// The stage of the last membership change.
 #[derive(Clone, Copy, Debug, Hash)]
 enum Change {
     /// The end of the log is not known yet.

@@ -50,7 +50,7 @@ struct Node {
     may_have_acknowledged: bool,
 }
 
-/// What the log of a node had at its start.
+/// The state of a node's log when it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 enum Disk {
     /// This is the first start that the events show, and none of them has shown an earlier entry.

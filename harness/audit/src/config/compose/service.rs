@@ -14,7 +14,7 @@ use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart,
 use crate::config::image::HealthCheckConfig;
 use crate::config::tables::UpgradeTable;
 
-/// How long Compose waits for a service to stop, unless the file says otherwise.
+/// The default grace period of a Compose service.
 const STOP_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 pub(super) type Read<T> = Result<T, ConfigError>;

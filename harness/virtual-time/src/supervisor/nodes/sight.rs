@@ -1,7 +1,7 @@
 //! Notices when the machine does not let the supervisor see what a call does to files.
 //!
 //! For example, a security module denies access to `/proc/7/fd`. A `write` of process 7 then seems to change no file, and
-//! no power failure would lose it. So the disks of its node are told that they have missed changes.
+//! no power failure would lose it. So its node's disks record an untracked change.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
