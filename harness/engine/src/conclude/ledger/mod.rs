@@ -203,8 +203,10 @@ fn of_plan(
         Obligation::Probe { name } => (*need, totals.hits(name)),
         Obligation::PowerFailure => (*need, evidence.effect(Effect::PowerFailures).unwrap_or(0)),
         Obligation::Wipe => (*need, evidence.effect(Effect::DisksWiped).unwrap_or(0)),
-        // Only the warm runs of a search write large values.
-        Obligation::LargeValue if !(is_search && description.can_warm_up) => {
+        // Only the warm runs of a search write large values, and wait for timers.
+        Obligation::LargeValue | Obligation::Timer { .. }
+            if !(is_search && description.can_warm_up) =>
+        {
             (Need::Reported, evidence.counts.get(obligation))
         }
         // A search has the time to reach every node.

@@ -95,6 +95,8 @@ pub enum Obligation {
     Fault { name: String },
     /// The other nodes made progress during a fault of this kind.
     Progress { fault: String },
+    /// An outage outlasted a timer that the subject file states in `timers_ms` of `[faults]`.
+    Timer { duration_ms: u64 },
     /// A node lost power.
     PowerFailure,
     /// A node lost its disk.
@@ -172,6 +174,7 @@ impl Obligation {
             Self::AnyFault
             | Self::Fault { .. }
             | Self::Progress { .. }
+            | Self::Timer { .. }
             | Self::PowerFailure
             | Self::Wipe
             | Self::MemberAdded

@@ -146,6 +146,7 @@ impl Unmet {
             }
             Obligation::Fault { .. } => format!("no `{names}` fault was injected"),
             Obligation::Progress { .. } => format!("no node made progress during a `{names}` fault"),
+            Obligation::Timer { .. } => format!("no fault outlasted the timer of {names} (timers_ms): search for longer, without --time-limit and last_ms"),
             Obligation::PowerFailure => "no node lost power: run more seeds or longer runs".to_owned(),
             Obligation::Wipe => "no disk was wiped: run more seeds or longer runs".to_owned(),
             Obligation::Installation => {
@@ -212,6 +213,7 @@ fn name(obligation: &Obligation) -> String {
         Obligation::Runs { requested } => counted(*requested, "run"),
         Obligation::Seeds { requested } => counted(*requested, "seed"),
         Obligation::Node { node, .. } => node.to_string(),
+        Obligation::Timer { duration_ms } => format!("{} s", *duration_ms as f64 / 1e3),
         Obligation::Operation { any_of, .. } | Obligation::AfterRestart { any_of } => {
             any_of.join(" or ")
         }
