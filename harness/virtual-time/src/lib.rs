@@ -44,6 +44,8 @@ mod calls;
 )]
 mod draw;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod id_map;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod memory;

@@ -18,7 +18,7 @@ pub(crate) const REAL_TIMER: i32 = -1;
 
 impl Supervisor {
     fn alarm(&mut self, process: i32, number: i32) -> Result<&mut Alarm, Errno> {
-        let alarms = &mut self.processes.entry(process).or_default().alarms;
+        let alarms = &mut self.processes.get_or_default(process).alarms;
         if number == REAL_TIMER {
             return Ok(alarms
                 .entry(REAL_TIMER)

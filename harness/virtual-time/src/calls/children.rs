@@ -154,7 +154,7 @@ impl Supervisor {
         // A child that was waited for is no longer in /proc.
         let is_gone = |child: i32| !std::path::Path::new(&format!("/proc/{child}")).exists();
         self.processes
-            .retain(|child, process| !process.has_ended || !is_gone(*child));
+            .remove_if(|child, process| process.has_ended && is_gone(child));
         let mut children = self.processes.iter();
         children.any(|(child, process)| {
             process.parent == parent && process.has_ended && is_selected(*child)

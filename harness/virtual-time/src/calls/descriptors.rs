@@ -85,7 +85,7 @@ impl Supervisor {
     /// Records that a descriptor stands for an object.
     pub(crate) fn attach(&mut self, process: i32, number: i32, descriptor: Descriptor) {
         self.kernel.hold(descriptor.object);
-        let process = self.processes.entry(process).or_default();
+        let process = self.processes.get_or_default(process);
         if let Some(old) = process.descriptors.insert(number, descriptor) {
             self.kernel.release(old.object);
         }

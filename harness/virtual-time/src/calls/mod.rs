@@ -136,7 +136,7 @@ impl Supervisor {
 
     /// Returns the calling process.
     pub(crate) fn process_mut(&mut self, call: &Call) -> &mut Process {
-        self.processes.entry(call.process).or_default()
+        self.processes.get_or_default(call.process)
     }
 
     pub(crate) fn host_of(&self, call: &Call) -> Host {

@@ -47,10 +47,7 @@ pub(super) fn kill(
     if !is_forced(signal) {
         if signal == libc::SIGTERM || supervisor.is_watcher(call.process) {
             for id in targets {
-                supervisor
-                    .processes
-                    .entry(id)
-                    .and_modify(|it| it.is_shutting_down = true);
+                supervisor.processes.get_or_default(id).is_shutting_down = true;
             }
         }
         return Ok(Reply::KernelThen(After::SignalledProcesses(target)));

@@ -53,6 +53,7 @@ pub(crate) use timer::{Alarm, Schedule, Timer};
 use crate::draw::{self, KeyedRng};
 use crate::hosts::Host;
 pub(crate) use crate::hosts::NOWHERE;
+use crate::id_map::IdMap;
 
 /// The largest value of an `eventfd`.
 const COUNTER_MAX: u64 = u64::MAX - 1;
@@ -137,7 +138,7 @@ enum Event {
 #[derive(Debug)]
 pub(crate) struct Kernel {
     pub(crate) now: Time,
-    objects: BTreeMap<ObjectId, Object>,
+    objects: IdMap<ObjectId, Object>,
     last_object: ObjectId,
     events: BTreeMap<(Time, u64), Event>,
     last_event: u64,
@@ -156,7 +157,7 @@ impl Kernel {
     pub(crate) fn new(seed: u64) -> Self {
         Self {
             now: 0,
-            objects: BTreeMap::new(),
+            objects: IdMap::new(),
             last_object: 0,
             events: BTreeMap::new(),
             last_event: 0,

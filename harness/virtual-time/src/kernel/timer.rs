@@ -176,7 +176,7 @@ impl Kernel {
     pub(crate) fn set_date(&mut self, host: Host, ahead_ns: i64, rate_ppm: u32) {
         let is_jump = self.clocks.set_date(host, self.now, ahead_ns, rate_ppm);
         let mut timers = Vec::new();
-        for (id, object) in &mut self.objects {
+        for (id, object) in self.objects.iter_mut() {
             if let Kind::Timer(timer) = &mut object.kind
                 && timer.schedule.clock == Clock::Date(host)
             {

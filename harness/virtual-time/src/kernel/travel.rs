@@ -167,8 +167,11 @@ impl Kernel {
 
     /// Tells the sender of bytes that the other end is gone. Its next write fails.
     fn refuse_bytes(&mut self, gone: ObjectId) {
-        let mut senders = self.objects.keys().copied();
-        let sender = senders.find(|id| self.stream(*id).is_some_and(|it| it.peer == Some(gone)));
+        let sender = self
+            .objects
+            .keys()
+            .copied()
+            .find(|id| self.stream(*id).is_some_and(|it| it.peer == Some(gone)));
         if let Some((sender, stream)) = sender.and_then(|id| Some((id, self.stream(id)?))) {
             let at = self.arrival(stream, 0);
             self.travel(sender, Packet::Reset, at);

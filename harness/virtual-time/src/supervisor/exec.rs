@@ -44,10 +44,7 @@ impl Supervisor {
             return Ok(false);
         }
 
-        let threads: Vec<_> = self
-            .threads
-            .extract_if(.., |_, it| it.process == process)
-            .collect();
+        let threads = self.threads.remove_if(|_, it| it.process == process);
         for (id, thread) in threads {
             self.forget_thread(id, &thread);
         }

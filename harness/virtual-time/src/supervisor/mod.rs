@@ -61,6 +61,7 @@ use crate::arch::instructions::Processor;
 use crate::calls::Inotify;
 use crate::calls::status::FileStatus;
 use crate::draw::{Digest, Domain, KeyedRng};
+use crate::id_map::IdMap;
 use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
 use crate::{Ending, Gap, World};
 
@@ -81,8 +82,8 @@ const CALLS_FOR_A_SWITCH: u64 = 20;
 pub(crate) struct Supervisor {
     pub(crate) kernel: Kernel,
     pub(crate) futexes: Futexes,
-    pub(crate) threads: BTreeMap<i32, Thread>,
-    pub(crate) processes: BTreeMap<i32, Process>,
+    pub(crate) threads: IdMap<i32, Thread>,
+    pub(crate) processes: IdMap<i32, Process>,
     pub(crate) digest: Digest,
     pub(crate) randomness: KeyedRng,
     pub(crate) file_status: FileStatus,
@@ -156,8 +157,8 @@ impl Supervisor {
         Self {
             kernel,
             futexes: Futexes::default(),
-            threads: BTreeMap::new(),
-            processes: BTreeMap::new(),
+            threads: IdMap::new(),
+            processes: IdMap::new(),
             digest: Digest::default(),
             randomness: KeyedRng::new(world.seed, Domain::Random),
             file_status: FileStatus::new(started),

@@ -41,7 +41,7 @@ impl Supervisor {
     }
 
     fn set_paused(&mut self, process: i32, is_paused: bool) {
-        let known = self.processes.entry(process).or_default();
+        let known = self.processes.get_or_default(process);
         known.has_news |= known.is_paused != is_paused;
         known.is_paused = is_paused;
         let parent = known.parent;

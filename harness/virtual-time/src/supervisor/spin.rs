@@ -80,7 +80,7 @@ impl Supervisor {
     /// Parks the running thread, which has been in a loop `since` some time, or from now on.
     pub(super) fn park(&mut self, id: i32, found: Loop, since: Option<Time>) {
         self.end_turn();
-        let process = self.processes.entry(self.threads[&id].process).or_default();
+        let process = self.processes.get_or_default(self.threads[&id].process);
         process.last_loop = Some((found.steps, process.calls));
         log!(self, Debug, "park thread {id}, which spins");
         self.digest.add(found.steps as u64);

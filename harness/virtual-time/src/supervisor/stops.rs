@@ -229,7 +229,7 @@ impl Supervisor {
         self.files.extend(start::mapped_files(&maps));
         self.patch_program(id, &maps);
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
-        let known = self.processes.entry(process).or_default();
+        let known = self.processes.get_or_default(process);
         (known.shortcuts, known.monitor, known.fault_handler) = Default::default();
         (known.stack, known.is_undumpable) = (stack, false);
         known.alarms.retain(|number, _| *number == REAL_TIMER);
@@ -328,10 +328,7 @@ impl Supervisor {
 
     /// Ends a process with all its threads. Its descriptors are closed, and its parent is told.
     pub(super) fn end_process(&mut self, process: i32, code: i32, signal: i32) {
-        let threads: Vec<_> = self
-            .threads
-            .extract_if(.., |_, thread| thread.process == process)
-            .collect();
+        let threads = self.threads.remove_if(|_, it| it.process == process);
         for (id, thread) in &threads {
             self.forget_thread(*id, thread);
             self.meter_thread(*id, process);
@@ -357,7 +354,7 @@ impl Supervisor {
         let _ = std::fs::remove_file(crate::nodes::NO_EXITS);
         self.journal_exit(process, code, signal);
         self.open_paths.clear();
-        let known = self.processes.entry(process).or_default();
+        let known = self.processes.get_or_default(process);
         known.has_ended = true;
         self.nodes.note_death(known.host, signal);
         let parent = known.parent;

@@ -115,7 +115,7 @@ impl Supervisor {
     /// Moves the deadlines of the threads that wait for a date on a host, after its clock was set.
     pub(crate) fn follow_date(&mut self, host: Host) {
         let mut moved = Vec::new();
-        for (id, thread) in &mut self.threads {
+        for (id, thread) in self.threads.iter_mut() {
             if self.processes.get(&thread.process).map(|it| it.host) == Some(host)
                 && let Some(date) = thread.awaited_date
                 && let Stopped::AtCall(call, _) = &mut thread.stopped

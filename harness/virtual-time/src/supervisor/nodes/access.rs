@@ -1,8 +1,8 @@
 //! Finds out which file a call changes or syncs, and how.
 
 use std::ffi::{OsStr, OsString};
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::ops::Range;
 use std::os::fd::RawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
@@ -322,7 +322,9 @@ impl Supervisor {
 /// Returns the flags and the position of an open file.
 pub(super) fn status_of(thread: i32, descriptor: i32) -> io::Result<(i32, u64)> {
     // Unlike `pidfd_getfd`, this is allowed in containers. The text begins with `pos:\t512\nflags:\t0100002\n`.
-    let text = fs::read_to_string(format!("/proc/{thread}/fdinfo/{descriptor}"))?;
+    let mut head = [0; 64];
+    let length = File::open(format!("/proc/{thread}/fdinfo/{descriptor}"))?.read(&mut head)?;
+    let text = String::from_utf8_lossy(&head[..length]);
     let field = |name: &str, radix| {
         let value = text.lines().find_map(|line| line.strip_prefix(name))?;
         u64::from_str_radix(value.trim(), radix).ok()
