@@ -69,6 +69,15 @@ fn threads_in_c_replay_whether_libraries_are_loaded_or_built_in() {
 
 #[needs(ptrace, cc)]
 #[test]
+fn shortcuts_answer_as_system_calls_do() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "shortcuts.c", &[]);
+    let output = run_twice(&[&binary.display().to_string()]);
+    assert_eq!(text(&output.stdout), "100\n");
+}
+
+#[needs(ptrace, cc)]
+#[test]
 fn a_busy_loop_in_a_shutdown_makes_few_rounds() {
     let folder = tempfile::tempdir().unwrap();
     let binary = compiled(folder.path(), "shutdown.c", &[]);

@@ -81,8 +81,9 @@ impl Supervisor {
         }
     }
 
-    /// Records that a poll has found something.
-    fn found(&mut self, call: &Call) {
+    /// Records that a poll has found something, and which descriptor will probably be read next.
+    fn found(&mut self, call: &Call, readable: Option<RawFd>) {
+        self.process_mut(call).shortcuts.readable = readable;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             thread.empty_polls = 0;
         }
@@ -166,7 +167,11 @@ fn await_events(
     }
     let report = supervisor.kernel.report(set, most as usize)?;
     if !report.is_empty() {
-        supervisor.found(call);
+        let readable = match &supervisor.kernel.object(set).kind {
+            Kind::Epoll(epoll) => epoll.last_reported(),
+            _ => None,
+        };
+        supervisor.found(call, readable);
         let event = |&(events, data)| EpollEvent { events, data };
         events.write_array(&Vec::from_iter(report.iter().map(event)))?;
         return Ok(Reply::Result(report.len() as i64));
@@ -202,7 +207,7 @@ pub(super) fn poll_list(
         return Err(Errno::EINVAL);
     }
     let mut entries = list.read_array(count as usize)?;
-    let (mut objects, mut found) = (Vec::new(), 0);
+    let (mut objects, mut found) = (Vec::with_capacity(entries.len()), 0);
     for entry in &mut entries {
         entry.ready = 0;
         // Programs disable an entry by a negative descriptor.
@@ -221,7 +226,10 @@ pub(super) fn poll_list(
             return Ok(wait);
         }
     } else {
-        supervisor.found(call);
+        let readable = entries
+            .iter()
+            .find(|it| u32::from(it.ready) & ready::READ != 0);
+        supervisor.found(call, readable.map(|it| it.descriptor));
     }
     list.write_array(&entries)?;
     supervisor.write_time_left(call);
@@ -286,7 +294,7 @@ pub(super) fn poll_sets(
             return Ok(wait);
         }
     } else {
-        supervisor.found(call);
+        supervisor.found(call, None);
     }
     for (set, answer) in answers {
         set.write_array(&answer)?;

@@ -159,6 +159,13 @@ impl Kernel {
         Ok(bytes)
     }
 
+    /// Returns all bytes that can be read from an end of a pipe, if they are at most `most`.
+    pub(crate) fn peek_pipe(&self, id: ObjectId, most: usize) -> Option<Vec<u8>> {
+        let end = self.pipe_end(id)?;
+        let bytes = &self.pipes.get(&end.pipe)?.bytes;
+        (end.reads && bytes.len() <= most).then(|| Vec::from(bytes.clone()))
+    }
+
     pub(super) fn write_pipe(&mut self, end: PipeEnd, bytes: &[u8]) -> Result<usize, Errno> {
         let pipe = self.pipe(end.pipe);
         if !end.writes {

@@ -76,7 +76,7 @@ const FREE_READINGS_AT: usize = 9;
 pub(super) struct Offer {
     /// An epoll set that has no events.
     pub(super) idle: Option<i32>,
-    /// A non-blocking socket, and all the bytes that it has.
+    /// A descriptor, and all the bytes that it has. For Go, it is a non-blocking socket.
     pub(super) socket: Option<(i32, Vec<u8>)>,
     /// True if one wake-up of a futex may wait until the turn ends.
     pub(super) defers_wake: bool,

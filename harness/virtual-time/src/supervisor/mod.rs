@@ -105,8 +105,8 @@ pub(crate) struct Supervisor {
     checksums: checksums::Checksums,
     /// The socket whose bytes the running thread may take by a shortcut, and their number.
     offered: Option<(ObjectId, usize)>,
-    /// The process to which the last offer was made.
-    running_process: i32,
+    /// The thread to which the last offer was made, and its process.
+    running: (i32, i32),
     /// The thread that ran last, and what it did.
     last_turn: (i32, Turn),
     clock: ClockPage,
@@ -175,7 +175,7 @@ impl Supervisor {
             branches,
             checksums: checksums::Checksums::new(world),
             offered: None,
-            running_process: first,
+            running: (first, first),
             last_turn: (first, Turn::Ran),
             clock,
             disks: None,

@@ -210,7 +210,7 @@ impl Supervisor {
         }
     }
 
-    fn is_in_code(&self, id: i32) -> bool {
+    pub(super) fn is_in_code(&self, id: i32) -> bool {
         let thread = self.threads.get(&id);
         thread.is_some_and(|thread| matches!(thread.stopped, Stopped::InCode))
     }

@@ -1,6 +1,6 @@
 //! The code that is mapped into every program, and the patches that lead there.
 //!
-//! It reads the clock, answers Go's most frequent calls, and runs batches of calls for snapshots. Its data is in the page
+//! It reads the clock, answers frequent calls of Go and glibc, and runs batches of calls for snapshots. Its data is in the page
 //! before it, which `supervisor/clock_page.rs` describes. The addresses of its `syscall` instructions are part of a run's
 //! digest, so moving one breaks the replay of recorded runs.
 
@@ -41,6 +41,10 @@ enum Entry {
     GoFutex,
     /// The instruction after the `syscall` of a batch.
     BatchResult,
+    LibcRecv,
+    LibcThreadedRecv,
+    LibcThreadedRead,
+    LibcWake,
 }
 
 impl Entry {
@@ -219,7 +223,51 @@ std::arch::global_asm!(
     "71: mov [r12 + 56], rax",
     "add r12, 64",
     "jmp 70b",
-    ".org tribunal_clock_code + 1024",
+    // glibc's recv(edi: socket, rsi: buffer, rdx: room, r10d: flags), with no flag but MSG_DONTWAIT. Unlike Go, C expects
+    // a call to preserve all registers except rax, rcx and r11.
+    "90: xor r9d, r9d",
+    "jmp 92f",
+    "91: mov rsi, [rsp + 16]",
+    "92: xor r8d, r8d",
+    "mov eax, 45",
+    "test r10d, ~0x40",
+    "je 94f",
+    "ret",
+    // glibc's read(edi: descriptor, rsi: buffer, rdx: room)
+    "93: mov r8d, eax",
+    "mov edi, [rsp + 16]",
+    "xor eax, eax",
+    "94: cmp edi, [0x10030]",
+    "jne 99f",
+    "mov rcx, [0x10038]",
+    "jrcxz 99f",
+    "cmp rdx, rcx",
+    "jl 99f",
+    // A null pointer gets its EFAULT from the supervisor.
+    "cmp rsi, 0x10000",
+    "jl 99f",
+    "push rdi",
+    "push rsi",
+    "mov rax, rcx",
+    "mov rdi, rsi",
+    "mov esi, 0x10200",
+    "rep movsb",
+    "mov [0x10038], rcx",
+    "pop rsi",
+    "pop rdi",
+    "98: inc qword ptr [0x10040]",
+    "add qword ptr [rsp], 2",
+    "99: ret",
+    // glibc's __lll_lock_wake(rdi: word, esi: FUTEX_WAKE_PRIVATE), which has no result.
+    "95: mov edx, 1",
+    "mov eax, 202",
+    "cmp esi, 0x81",
+    "jne 99b",
+    "cmp qword ptr [0x10050], 1",
+    "jne 99b",
+    "mov [0x10050], rdi",
+    "jmp 98b",
+    ".org tribunal_clock_code + 2048",
     "tribunal_clock_places:",
     ".quad 10b - tribunal_clock_code",
     ".quad 20b - tribunal_clock_code",
@@ -232,6 +280,10 @@ std::arch::global_asm!(
     ".quad 70b - tribunal_clock_code",
     ".quad 85b - tribunal_clock_code",
     ".quad 71b - tribunal_clock_code",
+    ".quad 90b - tribunal_clock_code",
+    ".quad 91b - tribunal_clock_code",
+    ".quad 93b - tribunal_clock_code",
+    ".quad 95b - tribunal_clock_code",
     ".purgem tribunal_count_reading",
     ".purgem tribunal_pass_time",
     ".popsection",
@@ -243,9 +295,9 @@ std::arch::global_asm!(
 // SAFETY: both are data of these sizes, defined above, and nothing changes them.
 unsafe extern "C" {
     #[link_name = "tribunal_clock_code"]
-    pub(crate) safe static CODE: [u8; 1024];
+    pub(crate) safe static CODE: [u8; 2048];
     #[link_name = "tribunal_clock_places"]
-    safe static PLACES: [u64; 11];
+    safe static PLACES: [u64; 15];
 }
 
 /// Returns the code that replaces the start of the function with this index in [`FUNCTIONS`].
@@ -266,48 +318,112 @@ pub(crate) fn enter_batch(registers: &mut Registers, table: u64) {
     registers.0.r12 = table;
 }
 
-/// The instructions before `syscall` that are replaced, and the code that takes their place.
-const GO_SITES: [(&[u8], Entry); 3] = [
+/// The library that a call site belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Runtime {
+    Go,
+    Glibc,
+}
+
+/// A call site that has a shortcut.
+struct Site {
+    runtime: Runtime,
+    /// The instructions before `syscall`: those that stay, and then those that are replaced.
+    kept: &'static [u8],
+    replaced: &'static [u8],
+    /// The instructions after it. With `kept`, they rule out similar code that has data below its stack pointer.
+    after: &'static [u8],
+    entry: Entry,
+}
+
+/// The most bytes of a site before and after its `syscall`.
+pub(crate) const SITE_BYTES: usize = 20;
+
+/// cmp rax, -4096
+const ERROR_CHECK: &[u8] = &[0x48, 0x3d, 0x00, 0xf0, 0xff, 0xff];
+
+const fn go_site(replaced: &'static [u8], entry: Entry) -> Site {
+    Site {
+        runtime: Runtime::Go,
+        kept: &[],
+        replaced,
+        after: &[],
+        entry,
+    }
+}
+
+const SITES: [Site; 7] = [
     // `futex`: mov r9d, [rsp + 40]; mov eax, 202
-    (
+    go_site(
         &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 0xca, 0, 0, 0],
         Entry::GoFutex,
     ),
     // `Syscall6`: mov rdx, rdi; mov rsi, rcx; mov rdi, rbx
-    (
+    go_site(
         &[0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf],
         Entry::GoCall,
     ),
     // `epollwait` up to Go 1.19: mov r8, 0; mov eax, 281
-    (
+    go_site(
         &[0x49, 0xc7, 0xc0, 0, 0, 0, 0, 0xb8, 0x19, 0x01, 0, 0],
         Entry::GoPoll,
     ),
+    // `recv`: xor r9d, r9d; xor r8d, r8d; mov eax, 45
+    Site {
+        runtime: Runtime::Glibc,
+        kept: &[],
+        replaced: &[0x45, 0x31, 0xc9, 0x45, 0x31, 0xc0, 0xb8, 0x2d, 0, 0, 0],
+        after: ERROR_CHECK,
+        entry: Entry::LibcRecv,
+    },
+    // `recv` with threads: mov rdx, [rsp + 16]; mov rsi, [rsp + 8]; xor r8d, r8d; mov eax, 45
+    Site {
+        runtime: Runtime::Glibc,
+        kept: &[0x48, 0x8b, 0x54, 0x24, 0x10],
+        replaced: &[
+            0x48, 0x8b, 0x74, 0x24, 0x08, 0x45, 0x31, 0xc0, 0xb8, 0x2d, 0, 0, 0,
+        ],
+        after: ERROR_CHECK,
+        entry: Entry::LibcThreadedRecv,
+    },
+    // `read` with threads: mov rsi, [rsp + 16]; mov r8d, eax; mov edi, [rsp + 8]; xor eax, eax
+    Site {
+        runtime: Runtime::Glibc,
+        kept: &[0x48, 0x8b, 0x74, 0x24, 0x10],
+        replaced: &[0x41, 0x89, 0xc0, 0x8b, 0x7c, 0x24, 0x08, 0x31, 0xc0],
+        after: ERROR_CHECK,
+        entry: Entry::LibcThreadedRead,
+    },
+    // `__lll_lock_wake`: xor sil, 0x81; xor r10d, r10d; mov edx, 1; mov eax, 202; syscall; ret
+    Site {
+        runtime: Runtime::Glibc,
+        kept: &[0x40, 0x80, 0xf6, 0x81, 0x45, 0x31, 0xd2],
+        replaced: &[0xba, 0x01, 0, 0, 0, 0xb8, 0xca, 0, 0, 0],
+        after: &[0xc3],
+        entry: Entry::LibcWake,
+    },
 ];
 
-/// Replaces the instructions before the `syscall` of a call, if they are Go's.
-pub(crate) fn patch_go(thread: i32, after_call: u64) -> Option<()> {
+/// Replaces the instructions before the `syscall` of a call, if they are those of a known site.
+pub(crate) fn patch_site(thread: i32, after_call: u64) -> Option<Runtime> {
     let end = after_call - SYSCALL.len() as u64;
-    let before = memory::read(thread, end - 12, 12).ok()?;
-    let (site, entry) = GO_SITES
-        .into_iter()
-        .find(|(site, _)| before.ends_with(site))?;
+    let before = memory::read(thread, end - SITE_BYTES as u64, SITE_BYTES).ok()?;
+    let after = memory::read_some(thread, after_call, SITE_BYTES).ok()?;
+    let site = SITES.iter().find(|site| {
+        let rest = before.strip_suffix(site.replaced);
+        rest.is_some_and(|it| it.ends_with(site.kept)) && after.starts_with(site.after)
+    })?;
     // A program may lack the clock page.
-    memory::read(thread, entry.address(), 1).ok()?;
+    memory::read(thread, site.entry.address(), 1).ok()?;
 
-    // nop; nop; nop; mov r11d, ADDRESS; call r11
-    let address = (entry.address() as u32).to_le_bytes();
-    let code = [
-        &[0x90, 0x90, 0x90, 0x41, 0xbb][..],
-        &address,
-        &[0x41, 0xff, 0xd3],
-    ]
-    .concat();
+    // nop; …; mov r11d, ADDRESS; call r11
+    let address = (site.entry.address() as u32).to_le_bytes();
+    let call = [&[0x41, 0xbb][..], &address, &[0x41, 0xff, 0xd3]].concat();
+    let code = [vec![0x90; site.replaced.len() - call.len()], call].concat();
     let memory = File::options()
         .write(true)
         .open(format!("/proc/{thread}/mem"))
         .ok()?;
-    memory
-        .write_all_at(&code[code.len() - site.len()..], end - site.len() as u64)
-        .ok()
+    memory.write_all_at(&code, end - code.len() as u64).ok()?;
+    Some(site.runtime)
 }
