@@ -62,6 +62,7 @@ pub mod hosts;
 pub mod inspection;
 #[expect(missing_docs, reason = "fields are described with their types")]
 pub mod journal;
+mod length;
 #[expect(missing_docs, reason = "fields are described with their types")]
 pub mod nodes;
 mod outcome;
@@ -76,6 +77,7 @@ use std::path::Path;
 
 pub use confine::confine;
 pub use folder::FOLDER;
+pub use length::file_length;
 pub use outcome::{Difference, Ending, Error, Gap, Outcome};
 pub use snapshot::Snapshot;
 pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};

@@ -5,7 +5,7 @@ use std::fs;
 use tribunal_test_needs::needs;
 
 use super::audits;
-use crate::invocation::Place;
+use crate::invocation::{Ended, Place};
 
 const AUDIT: &str = "node.toml --virtual-time --rate 10";
 
@@ -13,6 +13,26 @@ fn place() -> Place {
     let place = Place::with("node.sh", include_str!("endings/node.sh"));
     place.write("node.toml", include_str!("endings/node.toml"));
     place
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_idle_minute_takes_few_calls_of_the_auditor() {
+    let calls = |settle_ms: u32| {
+        let place = place();
+        let settle = format!("settle_ms = {settle_ms}");
+        let subject = place.read("node.toml").replace("settle_ms = 100", &settle);
+        place.write("node.toml", subject);
+
+        let options = "--faults none --seed 0 --time-limit 1 --set running=hang";
+        let mut audit = place.command(&format!("audit {AUDIT} {options}"));
+        let output = audit.env("TRIBUNAL_LOG", "supervisor=trace").output();
+        let ended = Ended::from(output.unwrap()).with(0);
+        ended.err.matches("thread 2 calls").count()
+    };
+
+    let extra = calls(61_000) - calls(1_000);
+    assert!((300..700).contains(&extra), "{extra}");
 }
 
 #[needs(ptrace)]

@@ -19,6 +19,7 @@ use super::{batch, clock_page, system};
 use crate::World;
 use crate::arch::{Registers, SECCOMP_ARCH, legacy};
 use crate::calls::table::{self, Row};
+use crate::length::LENGTH_ONLY;
 use crate::memory::{self, Ptr};
 use crate::nodes::sees_call_sites;
 
@@ -31,7 +32,8 @@ const HELD_AT: [i64; 4] = [
 ];
 
 /// Calls that have a handler, but at which threads do not stop if an argument meets a condition.
-const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 3] = [
+const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 4] = [
+    (libc::SYS_statx, 3, SeccompCmpOp::Eq, LENGTH_ONLY as u64),
     // Every program asks for this limit when it starts. Only containers have a pretended one.
     (
         libc::SYS_prlimit64,

@@ -373,6 +373,9 @@ impl Supervisor {
         }
         self.wake_robust_waiters();
         self.orphan_children(process);
+        if self.is_watcher(parent) {
+            self.announce_exit();
+        }
 
         self.end_waits(&|thread, what| thread.process == parent && *what == Awaited::Child);
         if self.processes.contains_key(&parent) {

@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod exit;
 mod guard;
+pub(crate) mod lines;
 pub(crate) mod netns;
 pub(crate) mod node;
 pub(crate) mod owner;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read};
+use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -17,6 +17,7 @@ use tribunal_virtual_time::containers::{self, Identity};
 use tribunal_virtual_time::nodes::NO_EXITS;
 
 use super::guard::Guard;
+use super::lines::LineReader;
 use super::netns::{self, NetworkHost};
 use super::owner::{Processes, VARIABLE};
 use super::remote;
@@ -25,9 +26,6 @@ use crate::output::cannot_start;
 
 /// The time between two checks of the programs, and of whether the run should stop.
 pub(crate) const TICK: Duration = Duration::from_millis(20);
-
-/// The longest line that a program may write.
-const LINE_BYTES_MAX: u64 = 16 << 20;
 
 /// Receives each line of a program's standard output, and `None` when the output is closed.
 pub(crate) type Listener = Box<dyn FnMut(Option<String>) + Send>;
@@ -60,6 +58,27 @@ impl ProgramStart {
     /// Starts the program. If it has a listener, it also gets an input. Otherwise it reads nothing, and its output goes
     /// only to its log.
     pub(crate) fn spawn(&self, listener: Option<Listener>) -> Result<Program, String> {
+        let Some(mut listener) = listener else {
+            return self.launch(false);
+        };
+
+        let (program, mut output) = self.spawn_piped()?;
+        std::thread::spawn(move || {
+            while !output.is_closed {
+                output.read(&mut listener);
+            }
+        });
+        Ok(program)
+    }
+
+    /// Starts the program with an input, and with an output that the caller reads.
+    pub(crate) fn spawn_piped(&self) -> Result<(Program, LineReader), String> {
+        let mut program = self.launch(true)?;
+        let output = program.child.stdout.take().expect("its output is a pipe");
+        Ok((program, LineReader::new(output)))
+    }
+
+    fn launch(&self, has_pipes: bool) -> Result<Program, String> {
         let guard = self
             .owner
             .filter(|owner| matches!(owner, ProcessOwner::Node(_)) && self.outlives_us())
@@ -68,7 +87,7 @@ impl ProgramStart {
             .map_err(|error| cannot_start("sh", &error))?;
 
         let program = &self.command[0];
-        let child = self.start_child(listener.is_some());
+        let child = self.start_child(has_pipes);
         let mut child = child.map_err(|error| match (&self.inside.root, error.kind()) {
             (Some(_), io::ErrorKind::NotFound) => {
                 format!(
@@ -97,9 +116,6 @@ impl ProgramStart {
             let _ = containers::identify(child.id(), self.inside.identity.clone());
         }
 
-        if let Some((stdout, listener)) = child.stdout.take().zip(listener) {
-            std::thread::spawn(move || listen(stdout, listener));
-        }
         let mut program = Program {
             child,
             guard,
@@ -210,18 +226,6 @@ pub(crate) fn has_ended_child() -> bool {
         let _ = File::create(NO_EXITS);
     }
     has_ended
-}
-
-fn listen(stdout: ChildStdout, mut listener: Listener) {
-    let mut reader = BufReader::new(stdout);
-    loop {
-        let mut line = Vec::new();
-        let mut rest = reader.by_ref().take(LINE_BYTES_MAX);
-        match rest.read_until(b'\n', &mut line) {
-            Ok(1..) => listener(Some(String::from_utf8_lossy(&line).into_owned())),
-            _ => return listener(None),
-        }
-    }
 }
 
 /// A running program. When this is dropped, the program is killed with its process group.

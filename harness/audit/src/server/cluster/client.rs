@@ -9,14 +9,12 @@ use rustix::io::ioctl_fionread;
 use tribunal_engine::plan::generator::Invocation;
 use tribunal_histories::NodeId;
 
+use crate::platform::process::lines::{LineReader, PIPE_BYTES};
 use crate::platform::process::program::{Program, TICK};
 use crate::platform::quiescence::{ProgramActivity, QuiescenceProbe};
 
 /// How long a new client may take to read its first request.
 const START_MAX: Duration = Duration::from_secs(30);
-
-/// The bytes that fit into a pipe. A client that does not read must not block the audit.
-const PIPE_BYTES: usize = 64 << 10;
 
 /// Returns the name of a client's log, without its extension. `process` is the client's number in the history.
 pub(crate) fn client_name(process: usize) -> String {
@@ -43,6 +41,7 @@ pub(crate) struct ClientThread {
     pub(crate) has_failed: bool,
     /// The client's process. `None` if none was started yet, or if it has ended.
     pub(crate) program: Option<Program>,
+    pub(crate) output: Option<LineReader>,
     pub(crate) began: Option<Instant>,
     pub(crate) has_answered: bool,
     pub(crate) in_flight: Option<Invocation>,
@@ -67,7 +66,7 @@ impl ClientThread {
             return;
         };
 
-        // If the client has ended, that is noticed elsewhere.
+        // A client that does not read must not block the audit. If it has ended, that is noticed elsewhere.
         let (head, rest) = request.as_bytes().split_at(request.len().min(PIPE_BYTES));
         let _ = stdin.write_all(head);
         if !rest.is_empty()

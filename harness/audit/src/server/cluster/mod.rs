@@ -17,6 +17,7 @@ mod membership;
 mod memory;
 mod operations;
 mod output;
+mod polling;
 mod restarts;
 mod sabotage;
 mod stops;
@@ -27,7 +28,6 @@ mod triggers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fmt, fs, io};
@@ -102,9 +102,8 @@ pub(super) struct Cluster {
     /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
     pub(super) clients: Vec<ClientThread>,
-    /// Carries the lines of clients, and `None` if there may be new faults.
-    pub(super) sender: Sender<Option<ClientLine>>,
-    pub(super) receiver: Receiver<Option<ClientLine>>,
+    /// The lines of clients that have not been handled yet.
+    lines: Vec<ClientLine>,
     /// The number of clients that exited without a reply. `None` once any client has replied.
     pub(super) silent_exits: Option<usize>,
     pub(super) start: Instant,
@@ -238,7 +237,6 @@ impl Cluster {
         let network = start_network(plan, seed, &folder, &processes)
             .map_err(|error| format!("cannot set up the network: {error}"))?;
 
-        let (sender, receiver) = channel();
         let mut cluster = Self {
             plan: plan.clone(),
             seed,
@@ -261,8 +259,7 @@ impl Cluster {
             crashed: BTreeSet::new(),
             is_over: Arc::default(),
             clients: (0..plan.threads()).map(|_| Default::default()).collect(),
-            sender,
-            receiver,
+            lines: Vec::new(),
             silent_exits: Some(0),
             start: Instant::now(),
             run_log: RunLog::new(false),
@@ -451,10 +448,7 @@ impl Cluster {
         self.has_begun = true;
         if self.plan.time == Time::Virtual {
             self.supervised(begin_test());
-            let sender = self.sender.clone();
-            let triggers =
-                CallTriggers::begin(self.profile.timing, move || drop(sender.send(None)));
-            self.triggers = self.supervised(triggers);
+            self.triggers = self.supervised(CallTriggers::begin(self.profile.timing));
             self.has_overlap = self.profile.has_overlap;
             if self.has_overlap {
                 self.steering.feedback.branches_until = self.profile.time_limit_us;

@@ -45,18 +45,18 @@ impl Cluster {
         self.clients[thread].started_as = process;
         let beside = self.beside(thread);
         let start = self.client_program(beside.map(ProcessOwner::Client), &client_name(process));
-        let (began, sender) = (Some(Instant::now()), self.sender.clone());
-        // After the run is over, the receiver is gone.
-        let listener = Box::new(move |line| drop(sender.send(Some((thread, began, line)))));
-        let started = start.and_then(|start| start.spawn(Some(listener)));
-        let program = started
+        let began = Some(Instant::now());
+        let (program, output) = start
+            .and_then(|start| start.spawn_piped())
             .map_err(|why| {
                 let failure = self.script_failed([why], &self.client_log(thread));
                 self.failure.get_or_insert(failure);
             })
-            .ok();
+            .ok()
+            .unzip();
         let client = &mut self.clients[thread];
         (client.program, client.began, client.has_answered) = (program, began, false);
+        client.output = output;
     }
 
     /// Restarts the program on a thread whose operation has just ended with `kind`. After an unknown outcome, the
@@ -101,11 +101,9 @@ impl Cluster {
     }
 
     /// Answers in place of the client on a thread.
-    pub(super) fn answer_for(&self, thread: usize, line: String) {
+    pub(super) fn answer_for(&mut self, thread: usize, line: String) {
         let line = (thread, self.clients[thread].began, Some(line));
-        self.sender
-            .send(Some(line))
-            .expect("the cluster has the receiver");
+        self.lines.push(line);
     }
 
     /// Handles a line from a client. Returns the operation that it ended, if any.
@@ -397,12 +395,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
-        if self.last_poll.elapsed() >= TICK {
-            self.last_poll = Instant::now();
-            self.poll_nodes();
-            self.poll_membership();
-            self.poll_bootstrap();
-        }
+        self.poll_if_due();
         self.note_begun();
         self.poll_checkers();
         let ended = self.poll_commands();
@@ -411,14 +404,10 @@ impl SystemUnderTest for Cluster {
         }
         // The wait ends at a whole microsecond, so that a script repeats the run exactly.
         let until = until_us.map_or(Duration::MAX, Duration::from_micros);
-        let left = until.saturating_sub(self.start.elapsed()).min(TICK);
-        let first = self.receiver.recv_timeout(left).ok();
-        let receiver: Vec<_> = first.into_iter().chain(self.receiver.try_iter()).collect();
-        let completions = receiver
-            .into_iter()
-            .flatten()
-            .filter_map(|line| self.take(line));
-        completions.collect()
+        let left = until.saturating_sub(self.start.elapsed());
+        self.receive(left.min(self.longest_wait()));
+        let lines = std::mem::take(&mut self.lines).into_iter();
+        lines.filter_map(|line| self.take(line)).collect()
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {

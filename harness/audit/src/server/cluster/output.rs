@@ -20,6 +20,9 @@ use crate::world::wait_limit_us;
 /// The time between two polls of the nodes in a world whose clients have finished.
 const IDLE_TICK: Duration = Duration::from_millis(100);
 
+/// The same while that world is idle, and only its output is awaited.
+const OUTPUT_TICK: Duration = Duration::from_secs(1);
+
 impl Cluster {
     /// Returns whether a property depends on the order of lines from different nodes.
     fn needs_order(&self) -> bool {
@@ -70,6 +73,11 @@ impl Cluster {
 
     /// Lets the nodes run for a moment after the last operation. Returns false if the run cannot go on.
     pub(super) fn idle(&mut self, stop: &dyn Fn() -> bool) -> bool {
+        self.idle_up_to(IDLE_TICK, stop)
+    }
+
+    /// Does the same, but lets an idle world run for up to `longest`.
+    fn idle_up_to(&mut self, longest: Duration, stop: &dyn Fn() -> bool) -> bool {
         if stop() {
             self.failure.get_or_insert_with(|| {
                 ending(&Driven {
@@ -86,11 +94,14 @@ impl Cluster {
             return false;
         }
 
-        std::thread::sleep(if self.plan.time == Time::Virtual {
-            IDLE_TICK
+        if self.plan.time != Time::Virtual {
+            std::thread::sleep(TICK);
+        } else if longest > IDLE_TICK && self.is_idle() {
+            self.await_exit(longest);
+            self.skip_to_scan();
         } else {
-            TICK
-        });
+            std::thread::sleep(IDLE_TICK);
+        }
         self.poll_nodes();
         self.run_log.now_ns = Some(1_000 * self.now_us());
         self.follow_logs();
@@ -123,7 +134,8 @@ impl Cluster {
         let mut next_check_us = 0;
         loop {
             let waited_us = self.now_us().saturating_sub(since_us);
-            if waited_us >= wait_limit_us(1_000 * u64::from(limit_ms.get())) {
+            let limit_us = wait_limit_us(1_000 * u64::from(limit_ms.get()));
+            if waited_us >= limit_us {
                 break;
             }
             if waited_us >= next_check_us {
@@ -132,7 +144,8 @@ impl Cluster {
                 }
                 next_check_us = waited_us + waited_us / 2;
             }
-            if !self.idle(stop) {
+            let left = Duration::from_micros(limit_us.min(next_check_us) - waited_us);
+            if !self.idle_up_to(left.min(OUTPUT_TICK), stop) {
                 return;
             }
         }

@@ -12,6 +12,7 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers;
 
 use super::Cluster;
+use super::polling::TICKS_PER_SCAN;
 use crate::Time;
 use crate::config::group::{Condition, Dependency, Group, Restart};
 use crate::config::settings::{JOB_TIMEOUT, SETUP_WAIT};
@@ -19,9 +20,6 @@ use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::{TICK, has_ended_child};
 use crate::server::failure::{failed, failed_with_log, health_check_failed};
-
-/// The number of ticks between two scans of the nodes' logs and child processes.
-const TICKS_PER_SCAN: u64 = 10;
 
 /// How long to wait for the program that names the leader if there are no faults. Then only a failure of the program
 /// matters.

@@ -1,8 +1,7 @@
 //! Connects the nemesis to the supervisor of a world, which watches the nodes' system calls for its triggers.
 
-use std::io::{self, BufRead, BufReader};
+use std::io;
 use std::os::fd::AsRawFd;
-use std::sync::mpsc::{Receiver, channel};
 
 use tribunal_engine::plan::nemesis::{
     CallFilter, CallTrigger, Nemesis, NemesisContext, Sites, SystemCall, Trigger,
@@ -15,6 +14,7 @@ use tribunal_virtual_time::hosts;
 use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
 
 use crate::platform::hosts::{host_of_node, node_on};
+use crate::platform::process::lines::LineReader;
 use crate::world::{add_scripted_faults, scripted_hit, scripted_holds};
 
 /// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
@@ -23,28 +23,31 @@ const LATE_US: (u64, u64) = (50_000, 1_000_000);
 
 /// The triggers of a run in a world.
 pub(crate) struct CallTriggers {
-    hits: Receiver<Hit>,
+    /// Carries a line for each hit, and an empty one whenever a program that we have started ends.
+    pub(super) pipe: LineReader,
+    hits: Vec<Hit>,
+    pub(super) has_seen_exit: bool,
 }
 
 impl CallTriggers {
-    /// Begins the test in a world. `wake` is called whenever there may be new faults.
-    pub(super) fn begin(
-        timing: nodes::Timing,
-        wake: impl Fn() + Send + 'static,
-    ) -> io::Result<Self> {
+    /// Begins the test in a world.
+    pub(super) fn begin(timing: nodes::Timing) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
         nodes::begin(timing, writer.as_raw_fd())?;
-        let (sender, hits) = channel();
-        std::thread::spawn(move || {
-            let lines = BufReader::new(reader).lines().map_while(Result::ok);
-            for hit in lines.filter_map(|line| serde_json::from_str(&line).ok()) {
-                // After the run is over, the receiver is gone.
-                let _ = sender.send(hit);
-                wake();
-            }
-        });
+        Ok(Self {
+            pipe: LineReader::new(reader),
+            hits: Vec::new(),
+            has_seen_exit: false,
+        })
+    }
 
-        Ok(Self { hits })
+    /// Reads from the pipe, which must be readable.
+    pub(super) fn read(&mut self) {
+        self.pipe.read(&mut |line| match line.as_deref() {
+            Some("\n") => self.has_seen_exit = true,
+            Some(line) => self.hits.extend(serde_json::from_str::<Hit>(line).ok()),
+            None => {}
+        });
     }
 
     /// Passes the calls that have matched to the nemesis, or to the world's script, and arms their next triggers.
@@ -56,7 +59,7 @@ impl CallTriggers {
         feedback: &mut Feedback,
     ) -> io::Result<()> {
         let now_us = context.time_us;
-        while let Ok(hit) = self.hits.try_recv() {
+        for hit in self.hits.drain(..) {
             let Some(call) = system_call(&hit) else {
                 continue;
             };

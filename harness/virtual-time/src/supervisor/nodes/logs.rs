@@ -1,4 +1,4 @@
-//! Records when hosts write to their logs, which gives the lines of all logs one order.
+//! Records when hosts write to their logs, which gives the lines of all logs one order. Also announces exits.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,6 +26,14 @@ impl WatchedLogs {
 }
 
 impl Supervisor {
+    /// Tells the watching program that one of its children has ended, by an empty line among the hits.
+    pub(in crate::supervisor) fn announce_exit(&mut self) {
+        if let Some((_, pipe)) = self.nodes.begun {
+            // If the pipe is full or closed, nobody is waiting for it.
+            let _ = self.kernel.write(pipe, b"\n");
+        }
+    }
+
     /// Records that a process is about to write to its output, if the log of its host is watched.
     pub(in crate::supervisor) fn note_log_write(&mut self, process: i32) {
         let host = self.processes.get(&process).map_or(NOWHERE, |it| it.host);

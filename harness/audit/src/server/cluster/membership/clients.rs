@@ -58,6 +58,7 @@ impl Cluster {
         };
         let client = &mut self.clients[thread];
         (client.program, client.began, client.moved_to) = (None, None, Some(target));
+        client.output = None;
         client.number_offset += step as u32;
     }
 }

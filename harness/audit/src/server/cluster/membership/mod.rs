@@ -111,6 +111,15 @@ impl Membership {
         }
     }
 
+    /// Returns whether a change, a request or the stop of a removed node is under way.
+    pub(super) fn is_active(&self) -> bool {
+        let is_settled = self.roster.changes.is_empty()
+            && self.requests.is_empty()
+            && self.lists.in_flight.is_empty()
+            && self.lingering.is_empty();
+        !self.is_final && !is_settled
+    }
+
     /// Returns the nodes that may be joining or leaving, now or after other changes.
     pub(super) fn undecided(&self) -> NodeSet {
         self.roster.changes.iter().map(|it| it.node).collect()
