@@ -1,11 +1,12 @@
-//! The built-in client as a command of `[membership]`. It sends one request, and exits.
+//! The built-in client as a command of `[membership]`. It sends its request once for each line of its input, and
+//! answers with a line such as `[0,"n1\nn2"]`: the exit code and the output that a user's command would have had.
 //!
-//! A list is printed as a user's command would print it: one member on each line, after its id.
+//! A list has one member on each line, after its id.
 
 use std::io::{self, Write};
 
 use anyhow::Context;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::{Client, Error};
 use crate::config::error::Text;
@@ -17,14 +18,10 @@ use crate::config::tables::membership::{ActionTable, LIST};
 /// the placeholders.
 pub(crate) const ASK: &str = "--membership";
 
-/// The exit codes after a request that has certainly had no effect, and after any other error.
+/// The codes after a request that has certainly had no effect, and after any other error.
 pub(crate) const REFUSED: i32 = 3;
 const UNKNOWN: i32 = 4;
 
-#[expect(
-    clippy::exit,
-    reason = "the exit code is the answer, and is no verdict"
-)]
 pub(super) fn ask(tables: &Tables, arguments: &[String]) -> anyhow::Result<()> {
     let ([name, numbers], variables) = arguments
         .split_first_chunk()
@@ -35,15 +32,18 @@ pub(super) fn ask(tables: &Tables, arguments: &[String]) -> anyhow::Result<()> {
         .context("the table has no request")?;
 
     let mut client = Client::new(tables, ASK, variables);
-    let reply = client.request(&operation, &serde_json::from_str(numbers)?, name == LIST);
-    let (code, why) =
-        match reply.and_then(|reply| lines(action, &reply).map_err(Error::Indeterminate)) {
-            Ok(lines) => return Ok(writeln!(io::stdout(), "{}", lines.join("\n"))?),
+    let numbers = serde_json::from_str(numbers)?;
+    for line in io::stdin().lines() {
+        line?;
+        let reply = client.request(&operation, &numbers, name == LIST);
+        let answer = match reply.and_then(|it| lines(action, &it).map_err(Error::Indeterminate)) {
+            Ok(lines) => (0, lines.join("\n")),
             Err(Error::Definite(why)) => (REFUSED, why),
             Err(Error::Indeterminate(why)) => (UNKNOWN, why),
         };
-    writeln!(io::stdout(), "{why}")?;
-    std::process::exit(code)
+        io::stdout().write_all(format!("{}\n", json!(answer)).as_bytes())?;
+    }
+    Ok(())
 }
 
 fn lines(action: &ActionTable, reply: &Json) -> Result<Vec<String>, String> {

@@ -563,6 +563,7 @@ impl Cluster {
         (0..self.clients.len()).for_each(|thread| self.examine_old_client(thread));
         self.clients.clear();
         self.leader = None;
+        self.membership.disconnect();
         self.own_faults = OwnFaults::default();
         self.commands.kill_all();
 

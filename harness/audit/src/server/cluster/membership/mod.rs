@@ -25,7 +25,7 @@ use tribunal_engine::run::system::{Kill, SystemUnderTest};
 use tribunal_histories::{NodeId, NodeSet};
 use tribunal_protocols::draw::{Domain, Draw};
 
-use self::requests::Request;
+use self::requests::{Request, Requester};
 use self::roster::{Answer, Change, Roster};
 use super::Cluster;
 use crate::config::settings::Settings;
@@ -67,6 +67,8 @@ pub(crate) struct Membership {
 #[derive(Default)]
 struct Lists {
     in_flight: BTreeMap<NodeId, Request>,
+    /// The built-in clients that have answered, and can ask their nodes again.
+    requesters: BTreeMap<NodeId, Requester>,
     answers: Vec<(NodeId, NodeSet)>,
     /// The last list of each node, from any round.
     latest: BTreeMap<NodeId, NodeSet>,
@@ -109,6 +111,11 @@ impl Membership {
             spares: self.pool.without(self.roster.members),
             is_changing: !self.roster.changes.is_empty(),
         }
+    }
+
+    /// Ends the clients that were kept for lists. Their connections could delay a node's shutdown.
+    pub(super) fn disconnect(&mut self) {
+        self.lists.requesters.clear();
     }
 
     /// Returns whether a change, a request or the stop of a removed node is under way.
@@ -405,10 +412,21 @@ impl Cluster {
     fn read_lists(&mut self, table: &MembershipTable, now_us: u64) {
         let mut confirmed = None;
         for (node, mut request) in std::mem::take(&mut self.membership.lists.in_flight) {
-            match self.poll_request(&mut request) {
-                None => drop(self.membership.lists.in_flight.insert(node, request)),
-                Some(Answer::Refused | Answer::Unknown) => {}
-                Some(Answer::Accepted) => {
+            let Some(answer) = self.poll_request(&mut request) else {
+                self.membership.lists.in_flight.insert(node, request);
+                continue;
+            };
+            // Before the run, a kept process would only make each snapshot larger.
+            if self.has_begun && request.requester.is_ready {
+                self.membership
+                    .lists
+                    .requesters
+                    .insert(node, request.requester);
+            }
+
+            match answer {
+                Answer::Refused | Answer::Unknown => {}
+                Answer::Accepted => {
                     let (listed, ids) = self.read_list(table, &request.output.unwrap_or_default());
                     let membership = &mut self.membership;
                     membership.lists.answers.push((node, listed));

@@ -1,6 +1,7 @@
 //! Runs the commands and requests of `[membership]` in the background, and reads the lists that they print.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::io::Write;
 use std::sync::mpsc::{Receiver, channel};
@@ -24,17 +25,81 @@ pub(super) const LOG: &str = "membership";
 /// The length at which the output of a command is cut off.
 const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
+/// Stands for the exit code of a process that died without an answer.
+const NO_CODE: i32 = -1;
+
 /// A command or request in flight.
 pub(super) struct Request {
     /// Its name in the log: `remove n3 at n1`.
     title: String,
-    program: Program,
+    pub(super) requester: Requester,
     deadline: Instant,
     /// The exit codes that mean a refusal.
     refusals: Vec<i64>,
-    /// Receives the whole output once it is closed.
-    receiver: Receiver<String>,
     pub(super) output: Option<String>,
+}
+
+/// The process that makes a request. The built-in client can repeat it, which is much cheaper than another start.
+pub(super) struct Requester {
+    program: Program,
+    is_built_in: bool,
+    /// True if it has answered, and waits for the next request.
+    pub(super) is_ready: bool,
+    /// Its command, and the time at which the asked node was started. A restart outdates its connection.
+    purpose: (Vec<String>, Instant),
+    /// Receives each line of the built-in client, or the whole output of a command once it is closed.
+    receiver: Receiver<String>,
+}
+
+impl Requester {
+    fn spawn(start: ProgramStart, is_built_in: bool, node_began: Instant) -> Result<Self, String> {
+        let (sender, receiver) = channel();
+        let mut output = String::new();
+        // After a timeout, the receiver is gone.
+        let listener = Box::new(move |line: Option<String>| match line {
+            Some(line) if is_built_in => drop(sender.send(line)),
+            Some(line) if output.len() < OUTPUT_BYTES_MAX => output += &line,
+            Some(_) => {}
+            None => drop(sender.send(std::mem::take(&mut output))),
+        });
+
+        // An operator is neither killed nor cut off with a node.
+        let start = ProgramStart {
+            owner: None,
+            ..start
+        };
+        let mut program = start.spawn(Some(listener))?;
+        if !is_built_in {
+            program.child.stdin = None;
+        }
+        Ok(Self {
+            program,
+            is_built_in,
+            is_ready: false,
+            purpose: (start.command, node_began),
+            receiver,
+        })
+    }
+}
+
+impl Request {
+    /// Returns the exit code once the request has ended.
+    fn poll(&mut self) -> Option<i32> {
+        let requester = &mut self.requester;
+        if requester.is_built_in {
+            let line = requester.receiver.try_recv().ok()?;
+            let (code, output) = serde_json::from_str(&line).unwrap_or((NO_CODE, line));
+            requester.is_ready = code != NO_CODE;
+            self.output = Some(output);
+            return Some(code);
+        }
+
+        if self.output.is_none() {
+            self.output = Some(requester.receiver.try_recv().ok()?);
+        }
+        let status = requester.program.child.try_wait().ok()??;
+        Some(status.code().unwrap_or(NO_CODE))
+    }
 }
 
 /// Returns whether a line has a name that is not a part of a longer one, as `n1` is of `n12`, or `1` of `10.0.0.1`.
@@ -106,58 +171,50 @@ impl Cluster {
         member: Option<NodeId>,
     ) -> Option<Request> {
         let action = table.action(name)?;
-        let (sender, receiver) = channel();
-        let mut output = String::new();
-        let listener = Box::new(move |line: Option<String>| match line {
-            Some(line) if output.len() < OUTPUT_BYTES_MAX => output += &line,
-            Some(_) => {}
-            // After a timeout, the receiver is gone.
-            None => drop(sender.send(std::mem::take(&mut output))),
-        });
-
-        // An operator is neither killed nor cut off with a node.
-        let start = self.request_program(name, action, asked, member);
-        let mut program =
-            match start.and_then(|it| ProgramStart { owner: None, ..it }.spawn(Some(listener))) {
-                Ok(program) => program,
-                Err(why) => {
-                    let failure =
-                        self.script_failed([format!("[membership.{name}]: {why}")], &self.log(LOG));
-                    self.failure.get_or_insert(failure);
-                    return None;
+        let began = self.nodes[asked.index()].began;
+        let started = self
+            .request_program(name, action, asked, member)
+            .and_then(|start| {
+                let purpose = (start.command.clone(), began);
+                match self.membership.lists.requesters.entry(asked) {
+                    Entry::Occupied(kept) if kept.get().purpose == purpose => Ok(kept.remove()),
+                    _ => Requester::spawn(start, action.command.is_none(), began),
                 }
-            };
-        program.child.stdin = None;
+            });
+        let mut requester = match started {
+            Ok(requester) => requester,
+            Err(why) => {
+                let failure =
+                    self.script_failed([format!("[membership.{name}]: {why}")], &self.log(LOG));
+                self.failure.get_or_insert(failure);
+                return None;
+            }
+        };
+        requester.is_ready = false;
+        if let Some(input) = &mut requester.program.child.stdin {
+            // If it has exited, its output is closed too.
+            let _ = input.write_all(b"\n");
+        }
 
         let object = member.map(|it| format!(" {it}")).unwrap_or_default();
         Some(Request {
             title: format!("{name}{object} at {asked}"),
-            program,
+            requester,
             deadline: Instant::now() + table.timeout(),
             refusals: if action.command.is_some() {
                 action.definite.iter().filter_map(Value::as_int).collect()
             } else {
                 vec![REFUSED.into()]
             },
-            receiver,
             output: None,
         })
     }
 
     /// Returns the answer to a request once it has ended, and logs it.
     pub(super) fn poll_request(&self, request: &mut Request) -> Option<Answer> {
-        request.output = request
-            .output
-            .take()
-            .or_else(|| request.receiver.try_recv().ok());
-        let status = request
-            .output
-            .as_ref()
-            .and_then(|_| request.program.child.try_wait().ok().flatten());
-        let is_refusal = |code: i32| request.refusals.contains(&code.into());
-        let (answer, word) = match status {
-            Some(status) if status.success() => (Answer::Accepted, "ok"),
-            Some(status) if status.code().is_some_and(is_refusal) => (Answer::Refused, "refused"),
+        let (answer, word) = match request.poll() {
+            Some(0) => (Answer::Accepted, "ok"),
+            Some(code) if request.refusals.contains(&code.into()) => (Answer::Refused, "refused"),
             Some(_) => (Answer::Unknown, "error"),
             None if Instant::now() >= request.deadline => (Answer::Unknown, "timeout"),
             None => return None,
