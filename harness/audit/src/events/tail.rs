@@ -125,7 +125,7 @@ impl EventTail {
 
     fn read_new_lines(&mut self, source: usize, now: u64) -> io::Result<()> {
         let log = &mut self.logs[source];
-        let length = log.path.metadata().map_or(0, |file| file.len());
+        let length = tribunal_virtual_time::file_length(&log.path);
         if length < log.offset {
             if self.reader.has_events(source) {
                 return Err(io::Error::other(

@@ -32,7 +32,10 @@ const HELD_AT: [i64; 4] = [
 ];
 
 /// Calls that have a handler, but at which threads do not stop if an argument meets a condition.
-const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 4] = [
+const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 5] = [
+    // The auditor skips the holes of files, which move when a snapshot is restored.
+    (libc::SYS_lseek, 2, SeccompCmpOp::Eq, libc::SEEK_DATA as u64),
+    // The auditor asks for the lengths of logs.
     (libc::SYS_statx, 3, SeccompCmpOp::Eq, LENGTH_ONLY as u64),
     // Every program asks for this limit when it starts. Only containers have a pretended one.
     (
@@ -96,7 +99,9 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
         let rows = table::rows().filter(|(_, row)| is_selected(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
         let rules = rules.filter(|(number, _)| !stops.contains(number));
-        let filter = SeccompFilter::new(rules.chain(more).collect(), others, meant, SECCOMP_ARCH);
+        // A rule without a condition replaces one with it.
+        let rules = more.into_iter().chain(rules).collect();
+        let filter = SeccompFilter::new(rules, others, meant, SECCOMP_ARCH);
         filter.and_then(TryInto::try_into).map_err(io::Error::other)
     };
 

@@ -67,7 +67,7 @@ impl LogLengths {
     }
 
     pub(crate) fn note(&mut self, now_us: u64) {
-        let length = |log| fs::metadata(log).map_or(0, |file| file.len() as usize);
+        let length = |log: &PathBuf| tribunal_virtual_time::file_length(log) as usize;
         let lengths = self.logs.iter().map(length).collect();
         self.lengths.insert(now_us, lengths);
     }
