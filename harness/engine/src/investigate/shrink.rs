@@ -9,6 +9,7 @@
 
 mod cuts;
 mod excerpts;
+mod gaps;
 mod nearby;
 mod odds;
 mod trials;
@@ -94,8 +95,6 @@ pub struct Shrunk {
 
 pub(crate) struct Shrinker<'a> {
     pub(crate) trials: &'a Trials<'a>,
-    /// The parts that every candidate has, in addition to its own.
-    pub(crate) fixed: Vec<Part>,
     /// The parts before this time stay for now.
     pub(crate) kept_until_us: u64,
     /// True if the failure is about operations, so that a script without any need not be tried.
@@ -108,8 +107,8 @@ pub(crate) struct Shrinker<'a> {
     variation: u64,
     /// The digests of the candidates that did not fail, if there is only one variation.
     passed: BTreeSet<Digest>,
-    /// The number of excerpts that were drawn.
-    excerpts: u64,
+    /// The number of shapes of excerpts that were drawn.
+    excerpts: usize,
 }
 
 pub(crate) struct Failing {
@@ -119,6 +118,13 @@ pub(crate) struct Failing {
     run: Option<(Attempt, Outcomes)>,
     /// The script that this run was given.
     script: Script,
+}
+
+impl Failing {
+    /// Returns the length of its warm-up, or 0.
+    fn warm_up_us(&self) -> u64 {
+        self.script.warm_up.map_or(0, |it| it.at_us)
+    }
 }
 
 /// The operations that show a failure.
@@ -154,7 +160,6 @@ pub fn shrink(
 
     let mut shrinker = Shrinker {
         trials: &trials,
-        fixed: Vec::new(),
         kept_until_us: 0,
         attempts_max: budget.attempts_max.min(subject.attempts_max()),
         needs_operations: !involved(&original.history, &original.verdict).is_empty(),
@@ -236,26 +241,38 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn fails(&mut self, parts: &[Part]) -> Option<Failing> {
-        let found = self.first_failing(&[], &[parts.to_vec()]);
+        let found = self.first_failing(&self.trials.script, &[], &[parts.to_vec()]);
         found.map(|(_, failing)| failing)
     }
 
     fn attempt_first(&mut self, best: &mut Failing, candidates: &[Vec<Part>]) -> Option<usize> {
-        let found = self
-            .first_failing(&best.parts, candidates)
-            .map(|(index, failing)| {
-                *best = failing;
-                index
-            });
-
-        (self.state.operations, self.state.faults) =
-            count(&[&self.fixed[..], &best.parts].concat());
-        (self.progress)(self.state);
-        found
+        self.attempt_moved(best, candidates, best.warm_up_us())
     }
 }
 
 impl Shrinker<'_> {
+    /// Replaces `best` by the first candidate that fails with a warm-up of this length, and returns its index.
+    fn attempt_moved(
+        &mut self,
+        best: &mut Failing,
+        candidates: &[Vec<Part>],
+        warm_up_us: u64,
+    ) -> Option<usize> {
+        let mut base = best.script.with(&[]);
+        if let Some(warm_up) = &mut base.warm_up {
+            warm_up.at_us = warm_up_us;
+        }
+        let found = self.first_failing(&base, &best.parts, candidates);
+        let found = found.map(|(index, failing)| {
+            *best = failing;
+            index
+        });
+
+        (self.state.operations, self.state.faults) = count(&best.parts);
+        (self.progress)(self.state);
+        found
+    }
+
     /// Finds out which faults the smallest run needs, and when it went wrong. Shrinking it `took` this long.
     fn analyse(&self, best: &mut Failing, took: Duration, budget: Budget<'_>) -> Shrunk {
         let interrupted = budget.interrupted;
@@ -279,28 +296,26 @@ impl Shrinker<'_> {
             let end_us = end_us.unwrap_or(self.run_of(best).simulated_us);
             let stop =
                 || (budget.is_spent)() || self.attempts_max == usize::MAX && deadline.is_over();
-            shrunk.odds = odds::measure(trials, &best.parts, end_us, self.attempts_max / 2, &stop);
+            shrunk.odds = odds::measure(trials, best, end_us, self.attempts_max / 2, &stop);
         }
         shrunk
     }
 
     /// Runs variants of `best` in parallel, and returns the first one that fails. Runs of later ones are cancelled.
+    /// `base` has the settings of their scripts.
     fn first_failing(
         &mut self,
+        base: &Script,
         best: &[Part],
         candidates: &[Vec<Part>],
     ) -> Option<(usize, Failing)> {
         let (trials, subject) = (self.trials, self.trials.subject);
         let others = (0..subject.variations()).filter(|other| *other != self.variation);
         let variations: Vec<_> = [self.variation].into_iter().chain(others).collect();
-        let wholes: Vec<_> = candidates
-            .iter()
-            .map(|parts| [&self.fixed[..], parts].concat())
-            .collect();
-        let digests: Vec<_> = wholes.iter().map(|parts| digest(parts)).collect();
+        let digests: Vec<_> = candidates.iter().map(|parts| digest(parts)).collect();
 
         let mut chosen = Vec::new();
-        for (index, parts) in wholes.iter().enumerate() {
+        for (index, parts) in candidates.iter().enumerate() {
             let is_new = !self.passed.contains(&digests[index])
                 && !digests[..index].contains(&digests[index]);
             if is_new && (!self.needs_operations || count(parts).0 > 0) {
@@ -308,12 +323,15 @@ impl Shrinker<'_> {
             }
         }
         chosen.truncate(self.attempts_max - self.state.tried);
+        if chosen.is_empty() {
+            return None;
+        }
 
         let found = in_parallel(chosen.len(), self.stop, &|trial, cancelled| {
             let (index, variation) = chosen[trial];
             let shared_us = shared_us(best, &candidates[index]);
             trials.failing(
-                &trials.script_with(&wholes[index]),
+                &base.with(&candidates[index]),
                 variation,
                 shared_us,
                 cancelled,
@@ -333,7 +351,7 @@ impl Shrinker<'_> {
         trace!(target: SHRINKER, candidates = passed, "reject");
         let (trial, run) = found?;
         let (index, variation) = chosen[trial];
-        let (operations, faults) = count(&wholes[index]);
+        let (operations, faults) = count(&candidates[index]);
         debug!(target: SHRINKER, attempt = run.0.number, operations, faults, "accept");
         self.variation = variation;
         let parts = candidates[index].clone();
@@ -342,7 +360,7 @@ impl Shrinker<'_> {
             Failing {
                 parts,
                 run: Some(run),
-                script: trials.script_with(&wholes[index]),
+                script: base.with(&candidates[index]),
             },
         ))
     }
@@ -471,9 +489,12 @@ impl Shrinker<'_> {
 
 fn digest(parts: &[Part]) -> Digest {
     let add = |digest: Digest, part: &Part| match part {
-        Part::Operation(operation) => {
-            digest.then(&(operation.at_us, operation.thread, &operation.value))
-        }
+        Part::Operation(operation) => digest.then(&(
+            operation.at_us,
+            operation.thread,
+            &operation.key,
+            &operation.value,
+        )),
         other => digest.then(&format!("{other:?}")),
     };
     parts.iter().fold(Digest::default(), add)
@@ -481,19 +502,24 @@ fn digest(parts: &[Part]) -> Digest {
 
 /// Returns for how long the run of a candidate is the same as that of `best`, of whose parts it has some.
 fn shared_us(best: &[Part], candidate: &[Part]) -> u64 {
-    let mut kept = candidate.iter().peekable();
-    let removed = best.iter().filter(|part| kept.next_if_eq(part).is_none());
-    removed
-        .map(Part::earliest_us)
-        .min()
-        .filter(|_| kept.peek().is_none())
+    let mut kept = candidate.iter().filter(|it| !it.is_last()).peekable();
+    let removed = best
+        .iter()
+        .filter(|it| !it.is_last())
+        .filter(|part| kept.next_if_eq(part).is_none());
+    let first_us = removed.map(Part::earliest_us).min();
+    if kept.peek().is_some() {
+        return 0;
+    }
+    first_us
+        .or(best.iter().map(Part::at_us).max())
         .unwrap_or_default()
 }
 
 /// Counts the operations and the faults.
 fn count(parts: &[Part]) -> (usize, usize) {
     let operations = parts.iter().filter_map(Part::operation);
-    let faults = parts.iter().filter(|part| matches!(part, Part::Fault(..)));
+    let faults = parts.iter().filter(|part| part.is_fault());
     (operations.count(), faults.count())
 }
 

@@ -5,22 +5,24 @@
 //! | cut | what is left |
 //! |---|---|
 //! | the end | everything up to 7 s, which runs exactly as before |
-//! | [excerpts](super::excerpts) | a few faults and operations, if one of several such selections fails |
 //! | the last faults | those up to the moment after which the run fails anyway |
-//! | the beginning | the last three faults, moved to the start. Another node leads there, so the nodes swap roles. |
-//! | lanes | no pauses, only one key, only two clients |
+//! | [excerpts](super::excerpts) | a few faults and operations, if one of several such selections fails |
+//! | groups | no pauses, only one key, only two clients |
+//! | [gaps](super::gaps) | a partition of 1 s instead of 3 s |
+//!
+//! A changed run may damage another key or node than the original. So candidates end with the final reads, and these
+//! are removed again from one that fails.
 
 use std::collections::BTreeSet;
 
 use tracing::debug;
 use tribunal_histories::NodeId;
 
-use super::excerpts::SHAPES;
-use super::{Failing, Shrinker};
-use crate::investigate::delta::DeltaDebugging;
+use super::{Failing, Shrinker, count};
+use crate::investigate::delta::{DeltaDebugging, groups};
 use crate::plan::affinity::Affinity;
-use crate::plan::script::Hold;
 use crate::plan::script::parts::Part;
+use crate::plan::script::{Hold, ScriptedOperation};
 use crate::util::log::SHRINKER;
 
 /// The time for which operations continue after the last fault, if only a much later one shows the failure.
@@ -36,25 +38,45 @@ const FAULTS_AFTER_CAUSE: [usize; 3] = [1, 3, 8];
 const EARLY_STRIKES: usize = 3;
 const EARLY_OPERATIONS: usize = 200;
 
-/// The number of shapes of excerpts that are tried before the slower cuts.
-const FIRST_SHAPES: usize = 4;
+/// Delta debugging alone is quick enough for a run with this many operations, and this many faults and holds.
+const FEW_OPERATIONS: usize = 12;
+const FEW_FAULTS: usize = 3;
 
-/// For each way to cut the beginning: how many of the last faults stay, and for how long operations precede them. Some
-/// bugs need a certain amount of data.
-const ENDINGS: [(usize, u64); 9] = [
-    (1, 400_000),
-    (2, 400_000),
-    (3, 400_000),
-    (1, 3_000_000),
-    (5, 400_000),
-    (2, 3_000_000),
-    (8, 400_000),
-    (4, 3_000_000),
-    (12, 400_000),
-];
+/// A warm-up with this many operations makes an attempt much slower than an excerpt.
+pub(super) const LONG_WARM_UP: usize = 200;
+
+/// The factors by which the operations of a warm-up are reduced, if it cannot be dropped.
+const WARM_UP_DIVISORS: [usize; 5] = [32, 16, 8, 4, 2];
+
+/// Gaps of this length are shortened first, because every attempt pays for them.
+const LONG_GAP_US: u64 = 8_000_000;
+
+/// The number of rounds without progress after which the cuts end.
+const STALLS_MAX: usize = 6;
+
+/// The number of operations that make a run as hard to understand as one fault.
+const FAULT_WEIGHT: usize = 10;
+
+/// Measures the size of a run without its final operations.
+pub(super) fn weight(parts: &[Part]) -> usize {
+    let operations = parts.iter().filter(|it| it.is_load()).count();
+    operations + FAULT_WEIGHT * fault_times(parts).len()
+}
+
+fn is_small(parts: &[Part]) -> bool {
+    count(parts).0 <= FEW_OPERATIONS && fault_times(parts).len() <= FEW_FAULTS
+}
+
+/// Returns the end of a long warm-up that is followed by faults.
+fn long_warm_up_us(run: &Failing) -> Option<u64> {
+    let end_us = run.warm_up_us();
+    let early = run.parts.iter().filter(|it| it.at_us() < end_us);
+    let has_faults = fault_times(&run.parts).last() > Some(&end_us);
+    (has_faults && early.count() >= LONG_WARM_UP).then_some(end_us)
+}
 
 /// Returns the times at which the faults and holds begin, in order.
-pub(super) fn fault_times(parts: &[Part]) -> Vec<u64> {
+fn fault_times(parts: &[Part]) -> Vec<u64> {
     let faults = parts.iter().filter(|part| part.fault_kind().is_some());
     let mut times: Vec<_> = faults.map(Part::at_us).collect();
     times.sort();
@@ -75,28 +97,47 @@ pub(crate) fn renamings(nodes: usize) -> Vec<Vec<NodeId>> {
 impl Shrinker<'_> {
     /// Makes all cuts, until none helps any more.
     pub(crate) fn cut(&mut self, best: &mut Failing, affinity: Affinity) {
-        self.cut_after_cause(best);
+        if long_warm_up_us(best).is_none() {
+            self.cut_after_cause(best);
+        }
         self.cut_end(best);
-        if let Some(warm_up) = best.script.warm_up.filter(|it| it.at_us > 0) {
-            self.cut_after_warm_up(best, warm_up.at_us, affinity);
+        self.shorten_idle_time(best, LONG_GAP_US);
+        self.shorten_faults(best, LONG_GAP_US);
+        if let Some(end_us) = long_warm_up_us(best) {
+            self.cut_warm_up(best, end_us, affinity);
         }
         self.guess(best);
         self.strike_earlier(best);
 
-        let (first_shapes, other_shapes) = SHAPES.split_at(FIRST_SHAPES);
-        self.until_minimal(best, |this, best| {
-            this.cut_last_faults(best);
-            this.cut_kinds(best);
-            this.cut_beginning(best, affinity, &ENDINGS[..1]);
-            this.try_excerpts(best, affinity, first_shapes);
-            this.cut_faults(best);
-            this.cut_end(best);
-            this.cut_operations(best, affinity);
-            this.try_excerpts(best, affinity, other_shapes);
-            this.cut_beginning(best, affinity, &ENDINGS[1..]);
-            this.cut_end(best);
-            !this.is_stopped()
-        });
+        let mut stalls = 0;
+        while stalls < STALLS_MAX && !is_small(&best.parts) && !self.is_stopped() {
+            let before = weight(&best.parts);
+            self.cut_once(best, affinity, 2 << stalls.min(2));
+            if weight(&best.parts) >= before {
+                stalls += 1;
+            }
+        }
+        self.cut_end(best);
+        self.shorten_faults(best, 0);
+    }
+
+    /// Makes one round of cuts. Faults go first, because the fewer there are, the less the timing matters.
+    fn cut_once(&mut self, best: &mut Failing, affinity: Affinity, chunks: usize) {
+        let faults = |run: &Failing| fault_times(&run.parts).len();
+        let before = faults(best);
+        self.cut_last_faults(best);
+        self.cut_kinds(best);
+        if faults(best) > FEW_FAULTS && self.try_excerpts(best, affinity) {
+            return;
+        }
+        self.cut_chunks(best, 2 * chunks, |it| it.operation().is_none());
+        if (FEW_FAULTS + 1..before).contains(&faults(best)) {
+            return;
+        }
+
+        self.cut_operations(best);
+        self.cut_chunks(best, chunks, Part::is_load);
+        self.cut_end(best);
     }
 
     /// Cuts a run whose damage shows only at its end, such as a lost job, shortly after the first damaged operation.
@@ -160,54 +201,73 @@ impl Shrinker<'_> {
                     ..*hold
                 };
                 let fault = Part::Fault(events.clone(), Some(hold));
-                candidates.push([early, &self.final_operations(), &[fault]].concat());
+                candidates.push(self.with_final_operations([early, &[fault]].concat()));
             }
         }
         candidates.truncate(EARLY_STRIKES);
         debug!(target: SHRINKER, "strike earlier");
-        self.replace(best, &candidates)
-    }
-
-    /// Takes the first candidate that fails, and removes what follows its failure. Returns whether there is one.
-    pub(super) fn replace(&mut self, best: &mut Failing, candidates: &[Vec<Part>]) -> bool {
-        let fails = self.attempt_first(best, candidates).is_some();
+        let fails = self.attempt_first(best, &candidates).is_some();
         if fails {
             self.cut_end(best);
         }
         fails
     }
 
-    /// Tries to do without the warm-up. Until that succeeds, cuts only what follows it, because such attempts begin
-    /// with a snapshot.
-    fn cut_after_warm_up(&mut self, best: &mut Failing, end_us: u64, affinity: Affinity) {
-        let without_warm_up = |this: &mut Self, best: &mut Failing| {
-            let later = fault_times(&best.parts)
-                .into_iter()
-                .filter(|at_us| *at_us > end_us);
-            this.cut_beginning(best, affinity, &[(later.count().max(1), ENDINGS[0].1)])
-        };
-        if self.cut_far_operations(best, end_us)
-            || self.strike_earlier(best)
-            || without_warm_up(self, best)
-        {
-            return;
-        }
-
+    /// Drops or shortens a long warm-up. The faults after it are cut first, because such attempts begin with a
+    /// snapshot.
+    fn cut_warm_up(&mut self, best: &mut Failing, end_us: u64, affinity: Affinity) {
         self.kept_until_us = end_us;
         self.cut_last_faults(best);
         self.cut_kinds(best);
+        self.cut_end(best);
         self.kept_until_us = 0;
-        if self.cut_beginning(best, affinity, &ENDINGS[..1])
-            || self.try_excerpts(best, affinity, &SHAPES[..FIRST_SHAPES])
-            || self.cut_beginning(best, affinity, &ENDINGS[1..3])
+
+        if self.try_excerpts(best, affinity)
+            || self.cut_far_operations(best, end_us)
+            || self.strike_earlier(best)
         {
             return;
         }
 
-        self.kept_until_us = end_us;
-        self.cut_faults(best);
-        self.kept_until_us = 0;
-        without_warm_up(self, best);
+        // Some bugs need a certain amount of data, so more and more of the warm-up stays.
+        let mut early = groups(&best.parts, |it| it.is_load().then(|| it.at_us()));
+        early.retain(|at_us| *at_us < end_us);
+        for divisor in WARM_UP_DIVISORS {
+            let removed = &early[early.len() / divisor..];
+            let is_kept = |it: &Part| !it.is_load() || removed.binary_search(&it.at_us()).is_err();
+            if self.try_excerpts(best, affinity) || self.retain(best, &is_kept) {
+                return;
+            }
+        }
+    }
+
+    /// Adds the final operations of the original run to a candidate, each once for each node.
+    pub(super) fn with_final_operations(&self, mut parts: Vec<Part>) -> Vec<Part> {
+        let nodes = self
+            .trials
+            .subject
+            .cluster()
+            .map_or(usize::MAX, |it| it.nodes);
+        let identity = |it: &ScriptedOperation| {
+            (
+                it.thread % nodes,
+                it.function.clone(),
+                it.key.clone(),
+                it.value.clone(),
+            )
+        };
+        let operations = parts.iter().filter_map(Part::operation);
+        let mut present = BTreeSet::from_iter(operations.filter(|it| it.is_last).map(identity));
+
+        let faults = parts.split_off(count(&parts).0);
+        for operation in &self.trials.script.operations {
+            if operation.is_last && present.insert(identity(operation)) {
+                parts.push(Part::Operation(operation.clone()));
+            }
+        }
+        parts.sort_by_key(|it| (it.is_last(), it.at_us()));
+        parts.extend(faults);
+        parts
     }
 
     /// Of the operations before `until_us`, keeps only the last few before each fault and before that time. Returns
@@ -232,21 +292,32 @@ impl Shrinker<'_> {
         })
     }
 
-    /// Tries to keep only the operations of the counterexample and these parts. Returns whether that is smaller and fails.
-    fn retain(&mut self, best: &mut Failing, is_kept: &dyn Fn(&Part) -> bool) -> bool {
+    /// Returns the operations of the counterexample and these parts.
+    fn select(&self, best: &Failing, is_kept: &dyn Fn(&Part) -> bool) -> Vec<Part> {
         let culprits = self.culprits(best).indexes;
         let parts = best.parts.iter().enumerate();
         let kept = parts.filter(|(index, part)| {
             is_kept(part) || part.at_us() < self.kept_until_us || culprits.contains(index)
         });
-        let kept: Vec<_> = kept.map(|(_, part)| part.clone()).collect();
-        kept.len() < best.parts.len()
-            && !self.is_stopped()
-            && self.attempt_first(best, &[kept]).is_some()
+        kept.map(|(_, part)| part.clone()).collect()
+    }
+
+    /// Tries to keep only these parts, the counterexample and the final operations. Returns whether that is smaller and
+    /// fails.
+    fn retain(&mut self, best: &mut Failing, is_kept: &dyn Fn(&Part) -> bool) -> bool {
+        if self.is_stopped() {
+            return false;
+        }
+        let kept = self.select(best, &|part| part.is_last() || is_kept(part));
+        if kept.len() == best.parts.len() {
+            return false;
+        }
+        let candidate = self.with_final_operations(kept);
+        self.attempt_first(best, &[candidate]).is_some()
     }
 
     /// Removes what comes after the failure.
-    fn cut_end(&mut self, best: &mut Failing) {
+    pub(super) fn cut_end(&mut self, best: &mut Failing) {
         self.settle(best);
         let culprits = self.culprits(best);
         let needs_last = culprits
@@ -254,12 +325,17 @@ impl Shrinker<'_> {
             .iter()
             .any(|index| best.parts[*index].is_last());
         let end_us = culprits.end_us.filter(|_| !needs_last).unwrap_or(u64::MAX);
-        self.retain(best, &|part| !part.is_last() && part.at_us() <= end_us);
+        let kept = self.select(best, &|part| !part.is_last() && part.at_us() <= end_us);
+        if kept.len() < best.parts.len() {
+            debug!(target: SHRINKER, "cut the end");
+            self.attempt_first(best, &[kept]);
+        }
     }
 
     /// Finds the last fault that the failure needs, and removes the later ones. They do not change the run before them.
     fn cut_last_faults(&mut self, best: &mut Failing) {
         self.settle(best);
+        debug!(target: SHRINKER, "cut the last faults");
         let (mut count, mut grows) = (1, true);
         while count > 0 {
             let times = fault_times(&best.parts);
@@ -273,83 +349,34 @@ impl Shrinker<'_> {
         }
 
         if let Some(last_us) = fault_times(&best.parts).last() {
-            self.retain(best, &|part| {
-                part.is_last() || part.at_us() <= last_us + AFTERMATH_US
-            });
+            self.retain(best, &|part| part.at_us() <= last_us + AFTERMATH_US);
         }
-    }
-
-    /// Keeps only the last faults, and moves them to the start of the run. Returns whether that fails.
-    fn cut_beginning(
-        &mut self,
-        best: &mut Failing,
-        affinity: Affinity,
-        endings: &[(usize, u64)],
-    ) -> bool {
-        self.settle(best);
-        let (times, culprits) = (fault_times(&best.parts), self.culprits(best).indexes);
-        let mut candidates = Vec::new();
-        for &(count, lead_us) in endings {
-            let Some(first) = times.len().checked_sub(count).filter(|first| *first > 0) else {
-                continue;
-            };
-            let since_us = times[first].saturating_sub(lead_us);
-            let is_kept = |(index, part): &(usize, &Part)| match part {
-                Part::Operation(operation) => {
-                    operation.is_last || operation.at_us >= since_us || culprits.contains(index)
-                }
-                _ => part.at_us() >= times[first],
-            };
-            let kept = best.parts.iter().enumerate().filter(is_kept);
-            let mut ending: Vec<_> = kept.map(|(_, part)| part.clone()).collect();
-            ending.iter_mut().for_each(|part| part.advance(since_us));
-
-            // Long runs are tried only with each node as the leader.
-            let most = if lead_us > ENDINGS[0].1 {
-                affinity.nodes
-            } else {
-                usize::MAX
-            };
-            for names in renamings(affinity.nodes).iter().take(most) {
-                let mut renamed = ending.clone();
-                renamed
-                    .iter_mut()
-                    .for_each(|part| part.rename(names, affinity));
-                candidates.push(renamed);
-            }
-        }
-        debug!(target: SHRINKER, "cut the beginning");
-        self.attempt_first(best, &candidates).is_some()
     }
 
     /// Removes each kind of fault.
     fn cut_kinds(&mut self, best: &mut Failing) {
-        let kinds: Vec<_> = best.parts.iter().filter_map(Part::fault_kind).collect();
-        for (index, kind) in kinds.iter().enumerate() {
-            if !kinds[..index].contains(kind) {
-                self.retain(best, &|part| part.fault_kind() != Some(kind));
-            }
+        debug!(target: SHRINKER, "remove kinds of faults");
+        for kind in groups(&best.parts, Part::fault_kind) {
+            self.retain(best, &|part| part.fault_kind() != Some(kind));
         }
     }
 
-    /// Removes faults by delta debugging. The operations stay.
-    fn cut_faults(&mut self, best: &mut Failing) {
-        let operations = best.parts.iter().filter_map(Part::operation).count();
-        self.fixed = best.parts.drain(..operations).collect();
-        best.parts.sort_by_key(Part::at_us);
-        let early = best
-            .parts
-            .partition_point(|part| part.at_us() < self.kept_until_us);
-        self.fixed.extend(best.parts.drain(..early));
-        if !best.parts.is_empty() {
-            self.without_runs(best);
+    /// Divides some of the parts into this many periods, and removes each, beginning with the last.
+    fn cut_chunks(&mut self, best: &mut Failing, chunks: usize, is_chosen: fn(&Part) -> bool) {
+        let times = groups(&best.parts, |it| is_chosen(it).then(|| it.at_us()));
+        let size = times.len().div_ceil(chunks).max(1);
+        debug!(target: SHRINKER, size, steps = times.len(), "remove chunks");
+        for chunk in times.rchunks(size) {
+            self.retain(best, &|it| {
+                !is_chosen(it) || chunk.binary_search(&it.at_us()).is_err()
+            });
         }
-        best.parts.splice(..0, std::mem::take(&mut self.fixed));
     }
 
-    /// Removes the other keys, the reads, and each client.
-    fn cut_operations(&mut self, best: &mut Failing, affinity: Affinity) {
-        self.guess(best);
+    /// Removes the operations that are far from faults, the other keys, the reads, and each client.
+    fn cut_operations(&mut self, best: &mut Failing) {
+        debug!(target: SHRINKER, "remove keys and clients");
+        self.retain(best, &|part| !part.is_load());
         self.cut_far_operations(best, u64::MAX);
 
         let culprits = self.culprits(best).indexes;
@@ -363,7 +390,7 @@ impl Shrinker<'_> {
         self.retain(best, &|part| {
             part.operation().is_none_or(|it| it.is_update())
         });
-        for thread in 0..affinity.clients {
+        for thread in groups(&best.parts, |it| Some(it.operation()?.thread)) {
             self.retain(best, &|part| {
                 part.operation().is_none_or(|it| it.thread != thread)
             });

@@ -11,7 +11,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_core::draw::Draw;
 use tribunal_histories::{History, NodeId, Outcome};
 
-use super::cuts::{AFTERMATH_US, renamings};
+use super::cuts::{AFTERMATH_US, LONG_WARM_UP, renamings};
 use super::trials::in_parallel;
 use crate::investigate::regression::State;
 use crate::judge::Outcomes;
@@ -22,9 +22,6 @@ use crate::plan::script::parts::Part;
 use crate::plan::script::{Script, ScriptedOperation};
 use crate::plan::stream::Stream;
 use crate::subject::{Attempt, Observed, Scripted};
-
-/// The operations of a warm-up that is worth a snapshot.
-const LONG_WARM_UP: usize = 200;
 
 /// The result of [`search_near`].
 #[derive(Debug)]

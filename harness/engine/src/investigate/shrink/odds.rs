@@ -5,6 +5,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use super::Failing;
 use super::trials::{Trials, in_parallel};
 use crate::plan::script::parts::Part;
 use crate::run::events::Odds;
@@ -20,12 +21,12 @@ const RESOLUTION_US: u64 = 2_000;
 /// Measures a run that has failed by `end_us`. The moments are chosen by bisection, at first among the faults.
 pub(crate) fn measure(
     trials: &Trials<'_>,
-    parts: &[Part],
+    run: &Failing,
     end_us: u64,
     attempts_max: usize,
     stop: &dyn Fn() -> bool,
 ) -> Vec<Odds> {
-    let faults = parts.iter().filter(|part| part.fault_kind().is_some());
+    let faults = run.parts.iter().filter(|part| part.fault_kind().is_some());
     let mut edges: Vec<_> = faults.flat_map(|it| [it.at_us(), it.at_us() + 1]).collect();
     edges.sort_unstable();
     let middle = |[before, after]: [Odds; 2]| {
@@ -46,7 +47,7 @@ pub(crate) fn measure(
     {
         let odds = continued(
             trials,
-            parts,
+            run,
             Odds {
                 at_us,
                 ..Odds::default()
@@ -63,21 +64,22 @@ pub(crate) fn measure(
     let jump = Odds::jump(&all);
     for odds in &mut all {
         if odds.runs > 0 && jump.is_some_and(|pair| pair.contains(odds)) {
-            *odds = continued(trials, parts, *odds, stop);
+            *odds = continued(trials, run, *odds, stop);
         }
     }
     if all.len() == 1 { Vec::new() } else { all }
 }
 
 /// Adds more continuations to the measurement of a moment.
-fn continued(trials: &Trials<'_>, parts: &[Part], odds: Odds, stop: &dyn Fn() -> bool) -> Odds {
+fn continued(trials: &Trials<'_>, run: &Failing, odds: Odds, stop: &dyn Fn() -> bool) -> Odds {
     let is_kept = |part: &&Part| part.fault_kind().is_none() || part.at_us() < odds.at_us;
-    let kept: Vec<_> = parts.iter().filter(is_kept).cloned().collect();
+    let kept: Vec<_> = run.parts.iter().filter(is_kept).cloned().collect();
+    let script = run.script.with(&kept);
     let (runs, failing) = (AtomicU64::new(odds.runs), AtomicU64::new(odds.failing));
 
     in_parallel(RUNS as usize, stop, &|index, cancelled| {
         let variation = 1 + odds.runs + index as u64;
-        let (_, run) = trials.run(&trials.script_with(&kept), variation, odds.at_us, cancelled)?;
+        let (_, run) = trials.run(&script, variation, odds.at_us, cancelled)?;
         runs.fetch_add(1, Ordering::Relaxed);
         failing.fetch_add(trials.violates_the_same(&run).into(), Ordering::Relaxed);
         None

@@ -9,8 +9,8 @@ use tribunal_histories::{History, NodeId, Value};
 use super::*;
 use crate::judge::evidence::Evidence;
 use crate::judge::holds;
-use crate::plan::nemesis::{Fault, Grudge};
-use crate::plan::script::{Hold, Script, ScriptedOperation};
+use crate::plan::nemesis::{DiskLoss, Fault, Grudge};
+use crate::plan::script::{Hold, Script, ScriptedOperation, WarmUpEnd};
 use crate::subject::Observed;
 
 /// Forty writes and three partitions. A run fails if the function says so.
@@ -165,6 +165,8 @@ fn the_odds_of_a_failure_jump_at_the_fault_that_it_needs() {
 /// Real programs with 500 writes and ten aimed partitions, whose runs wait for half an hour after the faults.
 struct Slow {
     fails: fn(&Script) -> bool,
+    /// Changes the script of the original run.
+    edit: fn(&mut Script),
     /// The runs that have waited that long, and passed.
     wasted: AtomicUsize,
 }
@@ -175,6 +177,7 @@ impl Slow {
     fn new(fails: fn(&Script) -> bool) -> Self {
         Self {
             fails,
+            edit: |_| {},
             wasted: AtomicUsize::new(0),
         }
     }
@@ -215,6 +218,7 @@ impl Scripted for Slow {
                 connection_us: 0,
             });
         }
+        (self.edit)(&mut script);
         Some(script)
     }
 
@@ -291,7 +295,84 @@ fn an_excerpt_replaces_a_run_from_which_nothing_can_be_removed() {
     let subject =
         Slow::new(|it| matches!((it.operations.len(), it.holds.len()), (500, 10) | (24, 2)));
 
-    assert_eq!(subject.shrunk(None, 15).operations.len(), 24);
+    assert_eq!(subject.shrunk(None, 40).operations.len(), 24);
+}
+
+const SECOND_US: u64 = 1_000_000;
+
+#[test]
+fn an_idle_minute_and_a_long_fault_become_as_short_as_the_failure_allows() {
+    let mut subject = Slow::new(
+        |script| matches!(script.faults[..], [(from_us, _), (to_us, _)] if to_us - from_us > 10 * SECOND_US),
+    );
+    subject.edit = |script| {
+        script.holds.clear();
+        script.faults = partition(61 * SECOND_US).to_vec();
+        script.faults[1].0 = 121 * SECOND_US;
+        script.warm_up = Some(WarmUpEnd {
+            at_us: 61 * SECOND_US - 1,
+            seed: 0,
+        });
+    };
+
+    let script = subject.shrunk(None, 4);
+
+    let (from_us, to_us) = (script.faults[0].0, script.faults[1].0);
+    assert!(from_us < 2 * SECOND_US);
+    assert_eq!(to_us - from_us, 16 * SECOND_US);
+    assert_eq!(script.warm_up.unwrap().at_us, from_us - 1);
+}
+
+#[test]
+fn a_node_keeps_its_time_to_recover_before_the_next_crash() {
+    let mut subject = Slow::new(|script| script.faults.len() >= 4);
+    subject.edit = |script| {
+        let crash = |index: usize| {
+            let at_us = (1 + 5 * index as u64) * SECOND_US;
+            let nodes = || [NodeId::from_index(index)].into();
+            let kill = Fault::Kill {
+                nodes: nodes(),
+                loss: DiskLoss::Disk,
+            };
+            [
+                (at_us, kill),
+                (at_us + 1, Fault::Restart { nodes: nodes() }),
+            ]
+        };
+        script.holds.clear();
+        script.faults = (0..2).flat_map(crash).collect();
+    };
+
+    let faults = subject.shrunk(None, usize::MAX).faults;
+
+    assert_eq!(faults[2].0 - faults[0].0, 5 * SECOND_US);
+}
+
+#[test]
+fn a_warm_up_that_is_needed_is_shortened() {
+    let mut subject =
+        Slow::new(|it| writes_seven(it) && it.operations.len() > 140 && it.holds.len() == 10);
+    subject.edit = |script| {
+        script.warm_up = Some(WarmUpEnd {
+            at_us: 384_000,
+            seed: 0,
+        })
+    };
+
+    assert!(subject.shrunk(None, 25).operations.len() < 170);
+}
+
+#[test]
+fn final_reads_reveal_damage_that_has_moved() {
+    let mut subject = Slow::new(|script| {
+        let is_whole = script.operations.len() >= 500 && script.holds.len() == 10;
+        is_whole || script.operations.iter().any(|it| it.is_last)
+    });
+    subject.edit = |script| script.add_final(Some(&write(500)));
+
+    let script = subject.shrunk(None, 20);
+
+    assert_eq!((script.operations.len(), script.faults.len()), (1, 0));
 }
 
 #[test]

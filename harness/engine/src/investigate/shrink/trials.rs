@@ -13,7 +13,6 @@ use crate::investigate::regression::Symptom;
 use crate::judge::anomaly::Anomaly;
 use crate::judge::{Outcomes, broken_isolation};
 use crate::plan::script::Script;
-use crate::plan::script::parts::Part;
 use crate::subject::{Attempt, Scripted};
 use crate::util::log::SHRINKER;
 
@@ -36,24 +35,6 @@ pub(crate) struct Trials<'a> {
 }
 
 impl Trials<'_> {
-    /// Returns the script with these parts.
-    pub(crate) fn script_with(&self, parts: &[Part]) -> Script {
-        let mut script = self.script.with(parts);
-
-        // Parts that were moved to the start must still come after the warm-up.
-        let original = &self.script;
-        let is_in_place = script.faults.iter().any(|it| original.faults.contains(it))
-            || script
-                .operations
-                .iter()
-                .any(|it| !it.is_last && it.at_us > 0 && original.operations.contains(it));
-        if let Some(warm_up) = script.warm_up.as_mut().filter(|_| !is_in_place) {
-            warm_up.at_us = 0;
-        }
-
-        script
-    }
-
     /// Runs a script. Returns `None` if there is no verdict.
     pub(crate) fn run(
         &self,

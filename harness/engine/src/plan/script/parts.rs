@@ -61,6 +61,26 @@ impl Part {
         self.operation().is_some_and(|operation| operation.is_last)
     }
 
+    /// Returns whether it is an operation before the final ones.
+    pub(crate) fn is_load(&self) -> bool {
+        self.operation().is_some_and(|operation| !operation.is_last)
+    }
+
+    pub(crate) fn is_fault(&self) -> bool {
+        matches!(self, Self::Fault(..))
+    }
+
+    /// Returns whether it is a fault from which nodes may need time to recover, such as a crash.
+    pub(crate) fn needs_recovery(&self) -> bool {
+        let Self::Fault(events, _) = self else {
+            return false;
+        };
+        matches!(
+            events[0].2,
+            Fault::Kill { .. } | Fault::DiskFull { .. } | Fault::Own { .. }
+        )
+    }
+
     /// Returns the kind of a fault or a hold.
     pub(crate) fn fault_kind(&self) -> Option<&'static str> {
         match self {
@@ -70,24 +90,32 @@ impl Part {
         }
     }
 
-    /// Moves it to an earlier time. Final operations stay, because they follow the end of all faults anyway.
-    pub(crate) fn advance(&mut self, by_us: u64) {
-        let advance = |at_us: &mut u64| *at_us = at_us.saturating_sub(by_us);
+    /// Maps its times by a function that keeps their order. Final operations stay, because they follow the end of all
+    /// faults anyway.
+    pub(crate) fn retime(&mut self, moved: impl Fn(u64) -> u64) {
         match self {
-            Self::Operation(operation) if !operation.is_last => advance(&mut operation.at_us),
-            Self::Fault(events, _) => events.iter_mut().for_each(|event| advance(&mut event.0)),
+            Self::Operation(it) if !it.is_last => it.at_us = moved(it.at_us),
+            Self::Fault(events, _) => events.iter_mut().for_each(|it| it.0 = moved(it.0)),
             _ => {}
         }
         if let Self::Fault(_, Some(hold)) | Self::Hold(hold) = self {
-            let times = [
-                &mut hold.at_us,
-                &mut hold.within_us.0,
-                &mut hold.within_us.1,
-            ];
-            times
-                .into_iter()
-                .chain(&mut hold.strikes_us)
-                .for_each(advance);
+            let at_us = moved(hold.at_us);
+            *hold = Hold {
+                at_us,
+                strikes_us: hold.strikes_us.map(&moved),
+                within_us: (moved(hold.within_us.0), moved(hold.within_us.1)),
+                thread_us: moved(hold.at_us + hold.thread_us) - at_us,
+                connection_us: moved(hold.at_us + hold.connection_us) - at_us,
+                ..*hold
+            };
+        }
+    }
+
+    /// Waits for its call only this long before and after the recorded time.
+    pub(crate) fn narrow_aim(&mut self, slack_us: u64) {
+        if let Self::Fault(_, Some(hold)) | Self::Hold(hold) = self {
+            hold.within_us.0 = hold.within_us.0.max(hold.at_us.saturating_sub(slack_us));
+            hold.within_us.1 = hold.within_us.1.min(hold.at_us + slack_us);
         }
     }
 
@@ -278,7 +306,7 @@ mod tests {
         };
         let mut parts = script.parts();
         for part in &mut parts {
-            part.advance(400);
+            part.retime(|at_us| at_us - 400);
             part.rename(
                 &[NodeId(1), NodeId(0)],
                 Affinity {
