@@ -13,6 +13,7 @@ mod conformance;
 #[cfg(target_os = "linux")]
 mod containers;
 mod coverage;
+mod crash_dumps;
 mod cross_replay;
 mod debug_log;
 mod doctor;

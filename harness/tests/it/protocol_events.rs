@@ -91,7 +91,7 @@ fn files_pass_only_with_evidence() {
 const SHORT: &str = "--seed 0 --time-limit 1 --shrink off";
 
 /// Returns a store whose nodes run a shell command at each start.
-fn store_with(command: &str, tables: &str) -> String {
+pub(crate) fn store_with(command: &str, tables: &str) -> String {
     let start = format!(r#"command = ["sh", "-c", "{command}; exec \"$@\"", "sh", "#);
     file("", "").replacen("command = [", &start, 1) + tables
 }

@@ -1,5 +1,6 @@
 //! Checks the protocol events of real programs: in their output while they run, and in dumps afterwards.
 
+pub(crate) mod committed;
 mod pattern;
 pub mod stored;
 mod tail;
@@ -107,6 +108,17 @@ impl JudgedEvents {
 
     pub(crate) fn coverage(&self) -> Option<&EventCoverage> {
         self.coverage.as_ref()
+    }
+
+    /// Returns whether there is neither a violation nor an error.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.parts.is_empty()
+    }
+
+    /// Records a violation that these events show together with others.
+    pub(crate) fn set_violation(&mut self, judged: Judged) {
+        self.parts = judged.parts;
+        self.violated = judged.violated;
     }
 
     pub(crate) fn is_violated(&self) -> bool {

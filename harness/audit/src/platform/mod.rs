@@ -6,6 +6,7 @@
 //! | `quiescence`, `pinned` | detects that a process is idle; keeps threads on one processor |
 //! | `network` | gives nodes addresses, and partitions and disturbs their links |
 //! | `disk`, `folder` | disks that lose unsynced changes, slow down, fill up or fail |
+//! | `copy` | copies a folder with preallocated files |
 //! | `image`, `container` | unpacks images, and builds a node's root folder from one |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
 //! | `signals` | names the fatal signals |
@@ -17,6 +18,7 @@
 )]
 
 pub(crate) mod container;
+pub(crate) mod copy;
 pub(crate) mod disk;
 pub(crate) mod folder;
 pub(crate) mod hosts;

@@ -15,6 +15,7 @@ use tribunal_engine::run::system::drive::Driven;
 use tribunal_histories::{EventRecord, NodeId, NodeSet};
 
 use super::ablation::EvidenceSource;
+use super::crash_copies::CrashCopies;
 use super::assertions::Received;
 use super::cluster::{Cluster, NodeEnds};
 use super::crash::EarlierCrash;
@@ -68,6 +69,8 @@ pub struct EndedRun {
     pub(super) faults: Coverage,
     pub(super) log_lengths: LogLengths,
     pub(super) printed: JudgedEvents,
+    #[serde(default)]
+    pub(super) crash_copies: CrashCopies,
     pub(super) addresses: Addresses,
     /// True if a disk has failed, which a node may report in any way.
     pub(super) had_disk_errors: bool,
@@ -163,6 +166,7 @@ impl EndedRun {
             faults: driven.faults,
             log_lengths: cluster.log_lengths,
             printed: cluster.events.judged(),
+            crash_copies: cluster.damages.copier.copies,
             addresses: cluster.network.addresses,
             events: cluster.run_log.into_parts().0,
         }

@@ -8,6 +8,7 @@
 //! | `client` | the built-in client for HTTP and Redis |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
+//! | `crash_copies` | keeps the files of crashed nodes, for dumps from the middle of a run |
 //! | `keyed` | checks at-least-once, at-most-once and mutual exclusion in the nodes' output |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `violations`, `crash` | the record of everything that went wrong in a run |
@@ -26,6 +27,7 @@ mod codec;
 mod command;
 mod controls;
 mod crash;
+mod crash_copies;
 mod earlier_faults;
 mod ended_run;
 mod failure;

@@ -12,7 +12,7 @@ use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_histories::{SortedMap, SortedSet};
 
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
-pub use self::omission::Omission;
+pub use self::omission::{Omission, SkippedCrash};
 use crate::judge::obligation::Counts;
 use crate::run::assertions::Assertions;
 
@@ -56,6 +56,10 @@ pub enum Effect {
     FaultsLimited,
     /// The operator's command restarted a cluster.
     Bootstraps,
+    /// The committed entries in the files of a crashed node were checked.
+    CrashesDumped,
+    /// Those of a crashed node were not checked, although the subject has dumps.
+    CrashesSkipped,
     /// A self-test interfered with an operation.
     OperationsSabotaged,
     /// A read succeeded while a self-test kept all nodes down.

@@ -51,6 +51,8 @@ pub fn effects(evidence: &Evidence, had_partitions: bool) -> Option<Fact> {
             Effect::MemberChangesFailed => ("membership change", "failed"),
             Effect::FaultsLimited => ("fault", "reduced to keep nodes up"),
             Effect::Bootstraps => ("bootstrap", "by the operator"),
+            Effect::CrashesDumped => ("dump", "checked after a crash"),
+            Effect::CrashesSkipped => ("dump", "skipped after a crash"),
             Effect::OperationsSabotaged => ("operation", "sabotaged"),
             Effect::ReadsWithoutNodes => ("read", "answered while all nodes were down"),
         };

@@ -1,7 +1,7 @@
 //! What a test has left out, as sentences.
 
-use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::util::quantity::{counted, grouped};
+use tribunal_engine::judge::evidence::{Omission, SkippedCrash};
+use tribunal_engine::util::quantity::{counted, grouped, size};
 
 /// Describes an omission on one line, with what the user can do about it.
 #[expect(
@@ -88,6 +88,7 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::LogTruncated { .. } => {
             "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()
         }
+        Omission::CrashNotDumped { why } => skipped_crash(*why),
         Omission::LinesRoughlyOrdered => {
             "in real time, `exclusive` may miss overlaps of less than 0.1 s between nodes: use virtual time".to_owned()
         }
@@ -159,6 +160,19 @@ pub(super) fn describe(omission: &Omission) -> String {
             "the shards were run by an earlier build, and say nothing about this one".to_owned()
         }
     }
+}
+
+fn skipped_crash(why: SkippedCrash) -> String {
+    let reason = match why {
+        SkippedCrash::OutsideData => "only files in {data} on this machine can be copied",
+        SkippedCrash::Unreadable => "it failed, or its events could not be read",
+        SkippedCrash::NothingCommitted => "it had no committed entries to compare",
+        SkippedCrash::Damaged => "a fault may have torn or corrupted the files",
+        SkippedCrash::Bootstrapped => "[bootstrap] ran, and may discard committed entries",
+        SkippedCrash::TooMany { kept } => &format!("a run keeps only its last {kept}"),
+        SkippedCrash::TooLarge { bytes_max } => &format!("a run copies at most {}", size(bytes_max)),
+    };
+    format!("a dump after a crash was skipped: {reason}")
 }
 
 #[cfg(test)]

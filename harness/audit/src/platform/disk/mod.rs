@@ -96,6 +96,14 @@ impl NodeDisk {
         })
     }
 
+    /// Returns a path at which this process can read the files without FUSE, which hides their holes.
+    pub(crate) fn backing_folder(&self) -> PathBuf {
+        match &self.backend {
+            Backend::Mounted { volume, .. } => volume.root(),
+            Backend::World(..) => self.folder.clone(),
+        }
+    }
+
     /// Returns whether it has a node's changes to shared volumes.
     pub(crate) fn is_shared(&self) -> bool {
         matches!(self.backend, Backend::World(_, DiskKind::Shared))

@@ -42,6 +42,11 @@ impl Volume {
         }
     }
 
+    /// Returns a path to the folder underneath.
+    pub(super) fn root(&self) -> PathBuf {
+        path_of(&self.folder)
+    }
+
     pub(super) fn weak_state(&self) -> Weak<Mutex<DiskState>> {
         Arc::downgrade(&self.state)
     }
@@ -64,7 +69,7 @@ impl Volume {
     }
 
     pub(super) fn path(&self, number: INodeNo) -> io::Result<PathBuf> {
-        Ok(path_of(&self.folder).join(self.state().path(number)?))
+        Ok(self.root().join(self.state().path(number)?))
     }
 
     pub(super) fn child(&self, folder: INodeNo, name: &OsStr) -> io::Result<PathBuf> {

@@ -6,6 +6,7 @@ use std::time::Instant;
 use tribunal_histories::{NodeId, NodeSet};
 
 use crate::platform::disk::{NodeDisk, OpenFiles};
+use crate::server::crash_copies::Copier;
 use crate::platform::process::clock::ClockState;
 
 /// The state of disk and clock faults in a run.
@@ -39,6 +40,8 @@ pub(crate) struct Damages {
     pub(crate) recovering: BTreeSet<NodeId>,
     /// The nodes that start as their new version the next time.
     pub(crate) upgrading: BTreeSet<NodeId>,
+    /// The copies of crashed nodes' files.
+    pub(in crate::server) copier: Copier,
     /// The clocks that are wrong.
     pub(crate) clocks: BTreeMap<NodeId, ClockState>,
     /// For each kind of fault, how many had no effect on any process.

@@ -117,6 +117,10 @@ impl Cluster {
 
     /// Records whether damaged nodes serve. A node without clients is judged by the operations at all others.
     pub(super) fn note_service(&mut self, asked: NodeId, kind: Kind) {
+        if kind == Kind::Ok && self.nodes[asked.index()].is_healthy() {
+            self.damages.copier.note_recovery(asked);
+        }
+
         for &(_, node) in &self.damages.failing {
             if node != asked && self.plan.client_nodes().contains(&node) {
                 continue;

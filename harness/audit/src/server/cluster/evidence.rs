@@ -12,6 +12,8 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
 use super::Cluster;
+use crate::config::topology::ProcessOwner;
+use crate::server::crash_copies::{Source, dumped_folder};
 use crate::Time;
 use crate::config::claims::SYNC_ERROR;
 use crate::platform::container::MESSAGES;
@@ -112,6 +114,36 @@ impl Cluster {
                 files.scan(process, &folder);
             }
         }
+    }
+
+    /// Marks the files of a killed node for a copy, if the subject has dumps.
+    pub(super) fn note_crashed_files(&mut self, node: NodeId) {
+        if self.has_begun && dumped_folder(&self.plan.settings.tables).is_some() {
+            self.damages.copier.note_crash(node, self.event_time());
+        }
+    }
+
+    /// Copies the marked files of a node, before a restart or a wipe changes them.
+    pub(super) fn copy_crashed_files(&mut self, node: NodeId) {
+        if !self.nodes[node.index()].is_up() {
+            self.damages.copier.copy(node, self.dumped_files(node), &self.folder);
+        }
+    }
+
+    /// Returns the files that the dump of a node reads, if they are in its folder on this machine.
+    fn dumped_files(&self, node: NodeId) -> Option<Source> {
+        let template = dumped_folder(&self.plan.settings.tables)?;
+        if self.nodes[node.index()].start.remote.is_some() {
+            return None;
+        }
+
+        let folder = self.vars(Some(ProcessOwner::Node(node))).fill(template).ok()?;
+        let mut disks = self.damages.disks.iter();
+        let disk = disks.find(|(owner, disk)| *owner == node && !disk.is_shared());
+        Some(Source {
+            root: disk.map_or_else(|| self.data(node), |(_, disk)| disk.backing_folder()),
+            below: Path::new(&folder).strip_prefix(self.data(node)).ok()?.to_owned(),
+        })
     }
 
     /// Records if the run has lacked some of the faults that were planned for it.

@@ -35,6 +35,7 @@ impl Kill for Cluster {
         self.note_open_files(node);
         self.nodes[node.index()].kill();
         self.note_crash();
+        self.note_crashed_files(node);
         self.damages.was_full.remove(&node);
         self.disturb_starts();
     }
@@ -50,6 +51,7 @@ impl Kill for Cluster {
             self.nodes[node.index()].upgrade();
         }
         self.refresh_command(node);
+        self.copy_crashed_files(node);
 
         let now = self.event_time();
         let node = &mut self.nodes[node.index()];
@@ -158,6 +160,9 @@ impl Damage for Cluster {
 impl Cluster {
     /// Erases the data of a node that is down. Its folder then has only the `marker`, unless it is a container.
     pub(super) fn erase(&mut self, node: NodeId, marker: Option<&str>) {
+        self.copy_crashed_files(node);
+        self.damages.copier.note_wipe(node);
+
         self.events.restart(node, self.event_time(), true);
         self.spare_shared_volumes(node, "wipe");
         // A later repair must not touch the new files.
@@ -217,6 +222,7 @@ impl Cluster {
             Ok(())
         });
         self.damaged(node, done);
+        self.damages.copier.note_order(node, order, lost);
         DiskReport { lost, ..own }
     }
 
@@ -323,6 +329,9 @@ impl Cluster {
                 name => self.fail_next_sync(name, node),
             };
         };
+        // The program may do anything to the node's files.
+        self.damages.copier.note_damage(node);
+
         let command = if is_end {
             table.end.as_ref()
         } else {

@@ -4,6 +4,7 @@
 
 mod cleanup;
 mod counts;
+mod crash_dumps;
 mod output;
 mod programs;
 mod recovery;
@@ -313,6 +314,8 @@ impl Judge<'_> {
         files
             .events
             .add_evidence(EventSource::Dump, &replica_sets, &mut evidence);
+        evidence.effects.extend(files.crashes.effects.clone());
+        evidence.omissions.extend(files.crashes.omissions.clone());
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {
             evidence.omit(Omission::LinesRoughlyOrdered);
         }

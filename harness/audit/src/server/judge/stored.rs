@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_histories::NodeId;
+use tribunal_engine::judge::evidence::Evidence;
 use tribunal_histories::protocol_events::{Protocol, has_event};
 
 use super::Judge;
@@ -23,6 +24,8 @@ use crate::server::plugins::checker::ask;
 pub(super) struct JudgedFiles {
     pub(super) events: JudgedEvents,
     pub(super) tables: Option<JudgedTables>,
+    /// The counts of the crashes after which files were compared, and the reasons for skipping others.
+    pub(super) crashes: Evidence,
     /// Why they could not be read.
     pub(super) failure: Option<String>,
 }
@@ -70,8 +73,7 @@ impl Judge<'_> {
             }
         };
         let dumps: Vec<String> = dumps.map_err(|error| error.to_string())?;
-        judged.events = self.judge_dumps(protocol, nodes.copied().zip(dumps))?;
-        Ok(())
+        self.judge_dumps(protocol, nodes.copied().zip(dumps).collect(), judged)
     }
 
     fn run_dumps(&self, judged: &mut JudgedFiles) -> Result<(), String> {
@@ -116,7 +118,7 @@ impl Judge<'_> {
             return Err("`dump` printed no event on its standard output".to_owned());
         }
 
-        judged.events = self.judge_dumps(table.protocol, dumps)?;
+        self.judge_dumps(table.protocol, dumps, judged)?;
         judged.events.add_undumped(undumped);
         Ok(())
     }
@@ -124,15 +126,19 @@ impl Judge<'_> {
     fn judge_dumps(
         &self,
         protocol: Protocol,
-        dumps: impl IntoIterator<Item = (NodeId, String)>,
-    ) -> Result<JudgedEvents, String> {
+        dumps: Vec<(NodeId, String)>, judged: &mut JudgedFiles) -> Result<(), String> {
         let mut files = Vec::new();
-        for (node, dump) in dumps {
+        for (node, dump) in &dumps {
             let path = self.folder.join(format!("{node}.events.jsonl"));
             fs::write(&path, dump)
                 .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-            files.push((node, path));
+            files.push((*node, path));
         }
-        JudgedEvents::of_dumps(protocol, self.plan.nodes, &files).map_err(|error| error.to_string())
+        judged.events = JudgedEvents::of_dumps(protocol, self.plan.nodes, &files).map_err(|error| error.to_string())?;
+
+if judged.events.is_valid() && let Some(violation) = self.judge_crash_copies(protocol, dumps, &mut judged.crashes) {
+ judged.events.set_violation(violation);
+}
+Ok(())
     }
 }

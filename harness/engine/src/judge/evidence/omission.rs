@@ -85,6 +85,8 @@ pub enum Omission {
     },
     /// A node emptied its log. `has_properties` is true if the user has properties about its lines.
     LogTruncated { has_properties: bool },
+    /// The files of a crashed node were not compared with other dumps.
+    CrashNotDumped { why: SkippedCrash },
     /// In real time, the order of lines from different nodes is known only roughly.
     LinesRoughlyOrdered,
     /// In a run, no key of this `exclusive` property was held by more than one node.
@@ -142,6 +144,26 @@ pub enum Omission {
     BuildNotRecorded,
 }
 
+/// The reason why the files of a crashed node were not compared with other dumps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SkippedCrash {
+    /// They are not in the node's folder on this machine.
+    OutsideData,
+    /// They could not be copied or dumped.
+    Unreadable,
+    /// Their dump has no committed entry before its newest one.
+    NothingCommitted,
+    /// A fault may have torn or corrupted them.
+    Damaged,
+    /// The operator restarted the cluster, which may discard committed entries.
+    Bootstrapped,
+    /// The copies of later crashes displaced theirs.
+    TooMany { kept: usize },
+    /// The run had reached its limit for copying.
+    TooLarge { bytes_max: u64 },
+}
+
 impl Omission {
     /// Returns what it defeats, of the things that the user asked for. Without a topic, it is only reported.
     pub fn topic(&self) -> Option<Topic> {
@@ -172,6 +194,7 @@ impl Omission {
             | Self::CoarseSyncs
             | Self::SyncsNotSeen { .. }
             | Self::SharedFileSynced
+            | Self::CrashNotDumped { .. }
             | Self::LinesRoughlyOrdered
             | Self::SectorRepaired
             | Self::SingleHolder { .. }
@@ -204,6 +227,9 @@ impl Omission {
 
     /// Returns whether one of the two can stand for both in a report.
     pub fn is_like(&self, other: &Self) -> bool {
+        if matches!(self, Self::CrashNotDumped { .. }) {
+ return self == other;
+}
         discriminant(self) == discriminant(other) && self.topic() == other.topic()
     }
 }

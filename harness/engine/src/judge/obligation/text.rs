@@ -88,6 +88,10 @@ impl fmt::Display for Unmet {
 
 impl Unmet {
     /// Says what is missing.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "it is a table with one sentence for each variant"
+    )]
     fn missing(&self) -> String {
         let names = self.names();
         match self.obligation() {
