@@ -63,7 +63,8 @@ impl Committed {
     /// Drops the last event of each name, because a crash may have interrupted the writing of its entry.
     pub(crate) fn drop_newest(&mut self) {
         for log in self.groups.values_mut() {
-            log.committed.retain(|it| log.last.get(it.0.name()) != Some(it));
+            log.committed
+                .retain(|it| log.last.get(it.0.name()) != Some(it));
         }
     }
 
@@ -93,9 +94,9 @@ impl Log {
                 self.committed.push((event, line));
             }
             Raft(RaftEvent::Snapshot { index, .. }) if index > 0 => {
- self.snapshot_index = self.snapshot_index.max(Some(index));
- self.uncommitted = self.uncommitted.split_off(&index.saturating_add(1));
-}
+                self.snapshot_index = self.snapshot_index.max(Some(index));
+                self.uncommitted = self.uncommitted.split_off(&index.saturating_add(1));
+            }
             Paxos(PaxosEvent::Learn { .. } | PaxosEvent::Apply { .. })
             | Zab(ZabEvent::Deliver { .. } | ZabEvent::Apply { .. }) => {
                 self.committed.push((event, line));
@@ -114,7 +115,11 @@ impl Log {
         if !self.uncommitted.contains_key(&index) {
             return;
         }
-        while let Some(first) = self.uncommitted.first_entry().filter(|it| *it.key() <= index) {
+        while let Some(first) = self
+            .uncommitted
+            .first_entry()
+            .filter(|it| *it.key() <= index)
+        {
             self.committed.push(first.remove());
         }
     }
@@ -127,7 +132,10 @@ pub(crate) fn conflict<'a>(
     nodes: usize,
     dumps: impl IntoIterator<Item = &'a Committed>,
 ) -> Option<(Option<&'a str>, Monitor)> {
-    let checker = EventChecker::of_cluster(nodes).with_protocol(protocol).without_clock().keeping_all_entries();
+    let checker = EventChecker::of_cluster(nodes)
+        .with_protocol(protocol)
+        .without_clock()
+        .keeping_all_entries();
     let mut monitors = BTreeMap::new();
 
     for (dump, source) in dumps.into_iter().zip(0..) {
@@ -137,7 +145,11 @@ pub(crate) fn conflict<'a>(
                 .or_insert_with(|| Monitor::default().with_events(checker.clone()));
 
             for &(event, line) in &log.committed {
-                let at = Origin { source: Some(source), line, ..Origin::of(dump.node) };
+                let at = Origin {
+                    source: Some(source),
+                    line,
+                    ..Origin::of(dump.node)
+                };
                 monitor.observe_event(at, &ProtocolEvent::Start { wiped: false });
                 monitor.observe_event(at, &event);
                 if let ProtocolEvent::Raft(RaftEvent::Append { index, .. }) = event {
@@ -146,5 +158,7 @@ pub(crate) fn conflict<'a>(
             }
         }
     }
-    monitors.into_iter().find(|(_, monitor)| monitor.violation().is_some())
+    monitors
+        .into_iter()
+        .find(|(_, monitor)| monitor.violation().is_some())
 }

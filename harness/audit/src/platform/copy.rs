@@ -30,7 +30,11 @@ pub(crate) fn copy_folder(from: &Path, to: &Path, bytes_left: &mut usize) -> io:
         if kind.is_dir() {
             copy_folder(&entry.path(), &target, bytes_left)?;
         } else if kind.is_file() {
-            copy_file(&File::open(entry.path())?, &File::create(target)?, bytes_left)?;
+            copy_file(
+                &File::open(entry.path())?,
+                &File::create(target)?,
+                bytes_left,
+            )?;
         }
     }
     Ok(())
@@ -59,6 +63,8 @@ fn copy_file(from: &File, to: &File, bytes_left: &mut usize) -> io::Result<()> {
 }
 
 fn spend_block(bytes_left: &mut usize) -> io::Result<()> {
-    *bytes_left = bytes_left.checked_sub(BLOCK_BYTES).ok_or(io::ErrorKind::QuotaExceeded)?;
+    *bytes_left = bytes_left
+        .checked_sub(BLOCK_BYTES)
+        .ok_or(io::ErrorKind::QuotaExceeded)?;
     Ok(())
 }

@@ -92,8 +92,10 @@ impl Copier {
         match order {
             DiskOrder::Corrupt { .. } | DiskOrder::FailSync(true) => self.note_damage(node),
             DiskOrder::PowerFailure { loss, .. } if lost > 0 => {
-    if *loss != DiskLoss::All { self.torn.insert(node); }
-    self.retract_copies(node);
+                if *loss != DiskLoss::All {
+                    self.torn.insert(node);
+                }
+                self.retract_copies(node);
             }
             _ => {}
         }
@@ -114,7 +116,7 @@ impl Copier {
     }
 
     pub(super) fn note_recovery(&mut self, node: NodeId) {
-self.served_after.insert(node, self.copies.crashes);
+        self.served_after.insert(node, self.copies.crashes);
         self.torn.remove(node);
     }
 
@@ -129,7 +131,11 @@ self.served_after.insert(node, self.copies.crashes);
             return;
         };
         self.copies.crashes += 1;
-        let copy = CrashCopy { node, crashed_at_us, number: self.copies.crashes };
+        let copy = CrashCopy {
+            node,
+            crashed_at_us,
+            number: self.copies.crashes,
+        };
 
         match self.write(copy, source, run) {
             Ok(()) => self.copies.kept.push(copy),
@@ -141,7 +147,12 @@ self.served_after.insert(node, self.copies.crashes);
         }
     }
 
-    fn write(&mut self, copy: CrashCopy, source: Option<Source>, run: &Path) -> Result<(), SkippedCrash> {
+    fn write(
+        &mut self,
+        copy: CrashCopy,
+        source: Option<Source>,
+        run: &Path,
+    ) -> Result<(), SkippedCrash> {
         let Source { root, below } = source.ok_or(SkippedCrash::OutsideData)?;
         if below.components().any(|it| it == Component::ParentDir) {
             return Err(SkippedCrash::OutsideData);
@@ -150,13 +161,18 @@ self.served_after.insert(node, self.copies.crashes);
             return Err(SkippedCrash::Damaged);
         }
 
-        let target = run.join(copy.name()).join(copy.node.to_string()).join(&below);
+        let target = run
+            .join(copy.name())
+            .join(copy.node.to_string())
+            .join(&below);
         let mut bytes_left = BYTES_MAX - self.copied_bytes;
         let result = copy_folder(&root.join(below), &target, &mut bytes_left);
         self.copied_bytes = BYTES_MAX - bytes_left;
 
         result.map_err(|error| match error.kind() {
-            io::ErrorKind::QuotaExceeded => SkippedCrash::TooLarge { bytes_max: BYTES_MAX as u64 },
+            io::ErrorKind::QuotaExceeded => SkippedCrash::TooLarge {
+                bytes_max: BYTES_MAX as u64,
+            },
             _ => SkippedCrash::Unreadable,
         })
     }

@@ -15,10 +15,10 @@ use tribunal_engine::run::system::drive::Driven;
 use tribunal_histories::{EventRecord, NodeId, NodeSet};
 
 use super::ablation::EvidenceSource;
-use super::crash_copies::CrashCopies;
 use super::assertions::Received;
 use super::cluster::{Cluster, NodeEnds};
 use super::crash::EarlierCrash;
+use super::crash_copies::CrashCopies;
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::Technique;

@@ -170,7 +170,9 @@ fn skipped_crash(why: SkippedCrash) -> String {
         SkippedCrash::Damaged => "a fault may have torn or corrupted the files",
         SkippedCrash::Bootstrapped => "[bootstrap] ran, and may discard committed entries",
         SkippedCrash::TooMany { kept } => &format!("a run keeps only its last {kept}"),
-        SkippedCrash::TooLarge { bytes_max } => &format!("a run copies at most {}", size(bytes_max)),
+        SkippedCrash::TooLarge { bytes_max } => {
+            &format!("a run copies at most {}", size(bytes_max))
+        }
     };
     format!("a dump after a crash was skipped: {reason}")
 }

@@ -6,8 +6,8 @@ use std::time::Instant;
 use tribunal_histories::{NodeId, NodeSet};
 
 use crate::platform::disk::{NodeDisk, OpenFiles};
-use crate::server::crash_copies::Copier;
 use crate::platform::process::clock::ClockState;
+use crate::server::crash_copies::Copier;
 
 /// The state of disk and clock faults in a run.
 #[derive(Default)]

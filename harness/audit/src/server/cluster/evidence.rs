@@ -12,13 +12,13 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
 use super::Cluster;
-use crate::config::topology::ProcessOwner;
-use crate::server::crash_copies::{Source, dumped_folder};
 use crate::Time;
 use crate::config::claims::SYNC_ERROR;
+use crate::config::topology::ProcessOwner;
 use crate::platform::container::MESSAGES;
 use crate::platform::disk::{DiskOrder, OpenFiles};
 use crate::platform::hosts::host_of_node;
+use crate::server::crash_copies::{Source, dumped_folder};
 
 /// Returns whether a file is one that programs read after a restart although it holds no data.
 fn is_bookkeeping(file: &str) -> bool {
@@ -126,7 +126,9 @@ impl Cluster {
     /// Copies the marked files of a node, before a restart or a wipe changes them.
     pub(super) fn copy_crashed_files(&mut self, node: NodeId) {
         if !self.nodes[node.index()].is_up() {
-            self.damages.copier.copy(node, self.dumped_files(node), &self.folder);
+            self.damages
+                .copier
+                .copy(node, self.dumped_files(node), &self.folder);
         }
     }
 
@@ -137,12 +139,18 @@ impl Cluster {
             return None;
         }
 
-        let folder = self.vars(Some(ProcessOwner::Node(node))).fill(template).ok()?;
+        let folder = self
+            .vars(Some(ProcessOwner::Node(node)))
+            .fill(template)
+            .ok()?;
         let mut disks = self.damages.disks.iter();
         let disk = disks.find(|(owner, disk)| *owner == node && !disk.is_shared());
         Some(Source {
             root: disk.map_or_else(|| self.data(node), |(_, disk)| disk.backing_folder()),
-            below: Path::new(&folder).strip_prefix(self.data(node)).ok()?.to_owned(),
+            below: Path::new(&folder)
+                .strip_prefix(self.data(node))
+                .ok()?
+                .to_owned(),
         })
     }
 

@@ -20,7 +20,8 @@ use crate::server::crash_copies::CrashCopy;
 use crate::server::logs::{etcd, zookeeper};
 use crate::server::plugins::checker::ask;
 
-const ASSUMPTION: &str = "This assumes that `dump` reports only committed entries as committed, also after a crash.";
+const ASSUMPTION: &str =
+    "This assumes that `dump` reports only committed entries as committed, also after a crash.";
 
 /// The events in the files of a node at one moment.
 struct Dump {
@@ -42,7 +43,10 @@ impl Dump {
     /// Quotes a line, with the moment of the dump.
     fn quote(&self, line: u64) -> String {
         let moment = match self.copy {
-            Some(copy) => format!("after the crash at {:.3} s", copy.crashed_at_us as f64 / 1e6),
+            Some(copy) => format!(
+                "after the crash at {:.3} s",
+                copy.crashed_at_us as f64 / 1e6
+            ),
             None => "at the end of the run".to_owned(),
         };
         let text = self.text.lines().nth(line as usize - 1).unwrap_or_default();
@@ -75,32 +79,54 @@ impl Judge<'_> {
         evidence.count(Effect::CrashesDumped, dumps.len() as u64);
         evidence.count(Effect::CrashesSkipped, copies.crashes - dumps.len() as u64);
 
-        if dumps.is_empty() { last.clear(); }
+        if dumps.is_empty() {
+            last.clear();
+        }
         for (node, text) in last {
             if copies.damaged.contains(node) {
                 skipped.insert(SkippedCrash::Damaged);
             } else if let Some(committed) = Committed::read(node, protocol, &text) {
-                dumps.push(Dump { node, copy: None, text, committed });
+                dumps.push(Dump {
+                    node,
+                    copy: None,
+                    text,
+                    committed,
+                });
             } else {
                 skipped.insert(SkippedCrash::Unreadable);
             }
         }
-        evidence.omissions.extend(skipped.into_iter().map(|why| Omission::CrashNotDumped { why }));
+        evidence.omissions.extend(
+            skipped
+                .into_iter()
+                .map(|why| Omission::CrashNotDumped { why }),
+        );
         self.compare(protocol, &dumps)
     }
 
-    fn read_copy(&self, protocol: Protocol, copy: CrashCopy, began: Instant) -> Result<Dump, SkippedCrash> {
+    fn read_copy(
+        &self,
+        protocol: Protocol,
+        copy: CrashCopy,
+        began: Instant,
+    ) -> Result<Dump, SkippedCrash> {
         if self.run.evidence.effect(Effect::Bootstraps) > Some(0) {
             return Err(SkippedCrash::Bootstrapped);
         }
 
         let text = self.dump_copy(copy, began)?;
-        let mut committed = Committed::read(copy.node, protocol, &text).ok_or(SkippedCrash::Unreadable)?;
+        let mut committed =
+            Committed::read(copy.node, protocol, &text).ok_or(SkippedCrash::Unreadable)?;
         committed.drop_newest();
         if committed.is_empty() {
             return Err(SkippedCrash::NothingCommitted);
         }
-        Ok(Dump { node: copy.node, copy: Some(copy), text, committed })
+        Ok(Dump {
+            node: copy.node,
+            copy: Some(copy),
+            text,
+            committed,
+        })
     }
 
     /// Returns the events of a copy. All commands share one timeout, from when the first `began`.
@@ -109,7 +135,10 @@ impl Judge<'_> {
 
         let tables = &self.plan.settings.tables;
         let owner = Some(ProcessOwner::Node(copy.node));
-        let programs = Programs { folder: self.folder.join(copy.name()), ..self.programs() };
+        let programs = Programs {
+            folder: self.folder.join(copy.name()),
+            ..self.programs()
+        };
 
         if let Some((format, folder)) = tables.logs.first_key_value() {
             let folder = PathBuf::from(programs.filled(owner, folder).or(Err(Unreadable))?);
@@ -130,7 +159,9 @@ impl Judge<'_> {
         }
 
         let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-        let start = programs.program(owner, command, "dump").or(Err(Unreadable))?;
+        let start = programs
+            .program(owner, command, "dump")
+            .or(Err(Unreadable))?;
         ask(&start, &"".into(), timeout.saturating_sub(began.elapsed())).or(Err(Unreadable))
     }
 

@@ -228,8 +228,8 @@ impl Omission {
     /// Returns whether one of the two can stand for both in a report.
     pub fn is_like(&self, other: &Self) -> bool {
         if matches!(self, Self::CrashNotDumped { .. }) {
- return self == other;
-}
+            return self == other;
+        }
         discriminant(self) == discriminant(other) && self.topic() == other.topic()
     }
 }

@@ -150,7 +150,7 @@ impl Unmet {
             }
             Obligation::Fault { .. } => format!("no `{names}` fault was injected"),
             Obligation::Progress { .. } => format!("no node made progress during a `{names}` fault"),
-            Obligation::Timer { .. } => format!("no fault outlasted the timer of {names} (timers_ms): search for longer, without --time-limit and last_ms"),
+            Obligation::Timer { .. } => format!("no fault outlasted the timer of {names} (timers_ms): that needs a search in virtual time with crashes, pauses or partitions, and no --time-limit, last_ms or schedule"),
             Obligation::PowerFailure => "no node lost power: run more seeds or longer runs".to_owned(),
             Obligation::Wipe => "no disk was wiped: run more seeds or longer runs".to_owned(),
             Obligation::Installation => {
