@@ -19,6 +19,7 @@ use super::ended_run::EndedRun;
 use super::judge::{check_again, judge};
 use super::plan::Plan;
 use super::run::make;
+use super::violations::MEMBERS;
 use crate::ending::logs_in;
 use crate::world::{JudgedApart, ValueLimit};
 
@@ -133,7 +134,7 @@ impl Subject for Plan {
         let is_built_in = CheckerEntry::named(model).is_some()
             && !self.settings.tables.checker.contains_key(&run.violated)
             && matches!(Violated::named(&run.violated), Violated::Checker(_))
-            && run.violated != RESULTS
+            && ![RESULTS, MEMBERS].contains(&&*run.violated)
             && self
                 .settings
                 .tables

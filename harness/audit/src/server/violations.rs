@@ -37,6 +37,9 @@ pub(crate) enum Violation {
     Progress(Verdict),
 }
 
+/// The property that confirmed changes of members are not lost.
+pub(crate) const MEMBERS: &str = "member-changes";
+
 /// Returns the name under which a failed assertion is reported.
 pub(crate) fn assertion_name(message: &str) -> String {
     Violated::Assertion(&shown(message)).to_string()

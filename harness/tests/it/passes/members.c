@@ -112,6 +112,11 @@ int main(int count, char **arguments) {
     if (was_added && has_data && is("must-join-empty")) abort();
     if (!was_added && !has_data && strstr(arguments[4], arguments[2])) close(create(shared("member", self)));
 
+    if (has_data && is("forgets-members")) {
+        change(true, 1);
+        change(false, NODES);
+    }
+
     pthread_t thread;
     pthread_create(&thread, NULL, rejoin, (void *)has_data);
     int listener = socket(AF_INET, SOCK_STREAM, 0), yes = 1;

@@ -72,6 +72,17 @@ fn clients_and_final_checks_follow_the_members() {
 
 #[needs(cc, ptrace)]
 #[test]
+fn a_restart_must_not_undo_a_replacement() {
+    let kill = "[[schedule]]\nat = '3s'\nfault = 'kill'\nof = 'n2'\nfor = '200ms'\n";
+    audits(
+        &cluster(),
+        &format!("{SUBJECT}{REPLACE_N1}{kill}"),
+        "1 --set it=forgets-members => lists {n1 n2 n3} again",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn a_scheduled_addition_needs_a_spare_that_works() {
     let (place, schedule) = (cluster(), REPLACE_N1.replace("replace", "add"));
     audits(

@@ -13,8 +13,10 @@ use tribunal_histories::{NodeId, NodeSet};
 use super::requests::LOG;
 use super::{Lists, Membership};
 use crate::config::tables::membership::MembershipTable;
+use crate::ending::invalid;
 use crate::platform::process::program::TICK;
 use crate::server::cluster::Cluster;
+use crate::server::violations::{MEMBERS, Violation};
 
 impl Membership {
     /// Returns a member whose last list is not that of the majority, and that list.
@@ -125,10 +127,7 @@ impl Cluster {
         if !self.await_members(table, settings.decision_wait(), stop)
             && self.fault_for_operator().is_none()
         {
-            self.evidence.omit(Omission::MembersUnconfirmed {
-                expected: self.membership.roster.expected().to_string(),
-                listed: self.membership.lists.agreed.map(|it| it.to_string()),
-            });
+            self.report_unconfirmed();
         }
         for node in std::mem::take(&mut self.membership.lingering).into_keys() {
             self.stop_spare(node);
@@ -144,6 +143,34 @@ impl Cluster {
         let membership = &mut self.membership;
         (membership.is_final, membership.lists) = (true, Lists::default());
         membership.requests.clear();
+    }
+
+    fn report_unconfirmed(&mut self) {
+        let Membership { roster, lists, .. } = &self.membership;
+        let Some(listed) = lists.agreed.filter(|it| roster.is_rollback(*it)) else {
+            return self.evidence.omit(Omission::MembersUnconfirmed {
+                expected: roster.expected().to_string(),
+                listed: lists.agreed.map(|it| it.to_string()),
+            });
+        };
+
+        let sentences = vec![
+            format!("lost changes of members: the cluster lists {listed} again, although a majority had confirmed {}", roster.members),
+            "No request asked for that. Check that the members are restored after a restart, and from a snapshot.".to_owned(),
+        ];
+        let verdict = invalid(
+            MEMBERS,
+            listed.and(roster.members).iter().collect(),
+            sentences,
+        );
+        self.failure.get_or_insert_with(|| verdict.clone());
+        self.violations.add(
+            self.phase,
+            Violation::Checker {
+                property: MEMBERS.to_owned(),
+                verdict,
+            },
+        );
     }
 
     /// Leaves only the changes in the coverage that have happened, and expects nothing of former members.

@@ -65,6 +65,8 @@ impl Change {
 #[derive(Debug, Default)]
 pub(super) struct Roster {
     pub(super) members: NodeSet,
+    /// The members before each change.
+    pub(super) earlier: Vec<NodeSet>,
     /// The nodes for which a request may still take effect, although their change is decided.
     pub(super) doubtful: NodeSet,
     pub(super) changes: Vec<Change>,
@@ -197,12 +199,24 @@ impl Roster {
             .then(|| self.changes.remove(index))
     }
 
+    /// Returns whether a list is an earlier one, and undoes both a confirmed addition and a confirmed removal. One of these
+    /// alone may be a policy of the cluster, such as evicting silent members.
+    pub(super) fn is_rollback(&self, listed: NodeSet) -> bool {
+        let is_undone = |nodes: NodeSet| !nodes.without(self.changing()).is_empty();
+        self.earlier.contains(&listed)
+            && is_undone(listed.without(self.members))
+            && is_undone(self.members.without(listed))
+    }
+
     /// Takes the list on which a majority agrees. Returns the nodes that have joined or left. A difference that no request
     /// explains is not adopted, so that it shows at the end of the run.
     pub(super) fn confirm(&mut self, listed: NodeSet) -> NodeSet {
         let different = listed.or(self.members).without(listed.and(self.members));
         let changed = different.and(self.changing().or(self.doubtful));
 
+        if !changed.is_empty() {
+            self.earlier.push(self.members);
+        }
         self.members = self.members.without(changed).or(listed.and(changed));
         self.changes
             .retain(|it| it.began_us.is_none() || !changed.contains(it.node));
