@@ -149,6 +149,11 @@ impl Retries {
         self.count += 1;
     }
 
+    /// Delays the planned start until at least this long from now.
+    pub(crate) fn postpone(&mut self, pause: Duration) {
+        self.due = self.due.map(|it| it.max(Instant::now() + pause));
+    }
+
     pub(crate) fn is_waiting(&self) -> bool {
         self.due.is_some() && !self.is_due()
     }

@@ -8,12 +8,16 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::config::group::Restart;
 use crate::platform::process::node::Retries;
 use crate::server::failure::failed_with_log;
+
+/// The longest pause before a restart during a long outage.
+const OUTAGE_PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// The latest exits of a node, between which it has never been steady.
 #[derive(Default)]
@@ -26,6 +30,16 @@ pub(super) struct ExitRow {
 }
 
 impl Cluster {
+    /// Returns a pause that grows with the current fault. Otherwise a minute of futile starts could take up a search.
+    fn outage_pause(&self) -> Duration {
+        match self.run_log.faults().last() {
+            Some((at_us, fault)) if self.has_overlap && !fault.is_end() => {
+                Duration::from_micros(self.now_us().saturating_sub(*at_us)).min(OUTAGE_PAUSE_MAX)
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
     /// Handles a node that has ended without a defect. Returns false if its policy does not excuse that.
     pub(super) fn restart_by_policy(&mut self, node: NodeId, status: ExitStatus) -> bool {
         let group = self.plan.settings.group_of(node);
@@ -33,6 +47,7 @@ impl Cluster {
         let has_completed = status.success() && group.may_complete();
         // The policy in a Compose file was not written for this test.
         let is_expected = !group.is_service && !self.run_log.faults().is_empty();
+        let outage_pause = self.outage_pause();
         let label = self.plan.settings.label(node);
 
         let server = &mut self.nodes[node.index()];
@@ -43,6 +58,10 @@ impl Cluster {
             }
             // The node's own limit also counts the exits during faults.
             server.retries.wait();
+        }
+
+        if !status.success() {
+            server.retries.postpone(outage_pause);
         }
 
         if has_completed {
