@@ -23,6 +23,9 @@ const CANDIDATES_MAX: usize = 2_000;
 /// At this distance from a moment that matters, an event has half of its weight.
 const REACH_NS: f64 = 6e8;
 
+/// The length from which an outage is weighed by its end too.
+const LONG_OUTAGE_NS: i64 = 10_000_000_000;
+
 /// If a run has no more faults than this, shrinking has shown that each matters.
 const FAULTS_FEW: usize = 6;
 
@@ -431,7 +434,17 @@ impl<'a> Scale<'a> {
             _ if event.is_culprit => return 130.0,
             Kind::Response if self.is_update(event) => return 120.0,
             Kind::Response => 10.0,
-            Kind::Fault => 110.0 * rarity,
+            // A long outage may have begun far from the moments that matter.
+            Kind::Fault => {
+                let is_end = |it: &usize| {
+                    events[*it].began == Some(index)
+                        && events[*it].at_ns - event.at_ns > LONG_OUTAGE_NS
+                };
+                if let Some(end) = (index..self.failure).find(is_end) {
+                    return 110.0 * self.closeness(end).max(self.closeness(index));
+                }
+                110.0 * rarity
+            }
             // The end of a long outage is as close as its beginning.
             Kind::Remedy => {
                 return 80.0

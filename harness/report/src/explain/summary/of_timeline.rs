@@ -136,9 +136,12 @@ fn moment(timeline: &Timeline, index: usize) -> Moment {
             with_length(&timeline.events, index, text),
         ),
     };
+
+    let last_ns = timeline.events[timeline.failure.unwrap_or(index)].at_ns;
+    let width = format!("{:6.3}", last_ns as f64 / 1e9).len();
     Moment {
         number: index + 1,
-        who: format!("{:>6.3} s  {who}", event.at_ns as f64 / 1e9),
+        who: format!("{:>width$.3} s  {who}", event.at_ns as f64 / 1e9),
         what,
         is_wrong: timeline.failure == Some(index),
     }
