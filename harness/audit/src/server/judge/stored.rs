@@ -6,8 +6,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tribunal_histories::NodeId;
 use tribunal_engine::judge::evidence::Evidence;
+use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::{Protocol, has_event};
 
 use super::Judge;
@@ -115,7 +115,10 @@ impl Judge<'_> {
             }
         }
         if !dumps.iter().any(|(_, dump)| has_event(dump)) {
-            return Err("`dump` printed no event on its standard output".to_owned());
+            return Err(
+                "`dump` printed no event on its standard output; each needs the field `tribunal`"
+                    .to_owned(),
+            );
         }
 
         self.judge_dumps(table.protocol, dumps, judged)?;
@@ -126,7 +129,9 @@ impl Judge<'_> {
     fn judge_dumps(
         &self,
         protocol: Protocol,
-        dumps: Vec<(NodeId, String)>, judged: &mut JudgedFiles) -> Result<(), String> {
+        dumps: Vec<(NodeId, String)>,
+        judged: &mut JudgedFiles,
+    ) -> Result<(), String> {
         let mut files = Vec::new();
         for (node, dump) in &dumps {
             let path = self.folder.join(format!("{node}.events.jsonl"));
@@ -134,11 +139,14 @@ impl Judge<'_> {
                 .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
             files.push((*node, path));
         }
-        judged.events = JudgedEvents::of_dumps(protocol, self.plan.nodes, &files).map_err(|error| error.to_string())?;
+        judged.events = JudgedEvents::of_dumps(protocol, self.plan.nodes, &files)
+            .map_err(|error| error.to_string())?;
 
-if judged.events.is_valid() && let Some(violation) = self.judge_crash_copies(protocol, dumps, &mut judged.crashes) {
- judged.events.set_violation(violation);
-}
-Ok(())
+        if judged.events.is_valid()
+            && let Some(violation) = self.judge_crash_copies(protocol, dumps, &mut judged.crashes)
+        {
+            judged.events.set_violation(violation);
+        }
+        Ok(())
     }
 }
