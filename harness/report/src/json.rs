@@ -20,6 +20,9 @@ pub fn search(searched: &Searched) -> Value {
         "features": searched.features(),
         "warm_runs": searched.warm_runs,
         "shared_operations": searched.shared_operations,
+        "untried_faults": searched.faults.untried(),
+        "timers_us": searched.faults.timers_us,
+        "longest_outages": searched.faults.outages,
         "warm_ups": Vec::from_iter(searched.profiles.iter().map(|it| it.1)),
     })
 }

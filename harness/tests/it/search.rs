@@ -19,6 +19,12 @@ operation.write.request = ["SET", "{key}", "{value}"]
 const ONE_RUN: &str = "--time-limit 3 --seed 0";
 const SEARCH: &str = "--faults kill --time-limit 2 --seeds 0.. --budget 10m --expect invalid";
 
+/// The first run after a warm-up of full depth.
+const DEEP_SEED: u64 = (3 << 62) + 2_048;
+
+/// The first warm run of a single node that has the profile `timers`.
+const FIRST_TIMERS_SEED: u64 = (3 << 62) + 8;
+
 /// Returns a folder with the store, whose subject file has these further lines.
 pub(crate) fn store(lines: &str) -> Place {
     let place = Place::with("subject.toml", format!("{SUBJECT}{lines}"));
@@ -110,7 +116,7 @@ fn a_failure_after_a_warm_up_repeats_by_its_seed() {
     let place = store("faults.value_bytes_max = 0");
     audit(&place, "long-log", SEARCH).with(0);
     let verdict = place.json("verdict.json");
-    assert!(verdict["search"]["warm_ups"][0]["updates"].as_u64() > Some(1_000));
+    assert!(verdict["search"]["warm_ups"][1]["updates"].as_u64() > Some(1_000));
 
     // A replay takes no snapshot.
     place.run("replay").with(1).says("identical");
@@ -149,18 +155,56 @@ fn large_values_go_only_to_a_server_that_takes_them() {
     )
     .with(0);
 
-    let flags = "--faults kill --time-limit 2 --seeds 0..2 --corpus corpus.json --without depth -v";
+    let flags = "--faults kill --time-limit 2 --runs 6 --without depth -v";
     audit(&place, "numbers-only", flags)
         .with(0)
         .says("no large values");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn outages_outlast_a_timer_that_the_server_sets() {
+    // The store forgets its data if it was down for 100 s.
+    let place = store("faults.value_bytes_max = 0");
+    let seeds = (0..6).map(|turn| (FIRST_TIMERS_SEED + 16 * turn).to_string());
+    let flags = format!(
+        "--faults kill --keys 20 --rate 10 --without depth --seeds {}",
+        Vec::from_iter(seeds).join(",")
+    );
+
+    audit(&place, "lease-100", &flags).with(1);
+    place.run("replay").with(1).says("identical");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_stated_timer_is_outlasted_or_reported() {
+    let place = store("faults.timers_ms = [150_000]");
+    let flags = "--faults kill:one --keys 20 --rate 10 --without depth --runs 3";
+
+    audit(&place, "lease-150", flags).with(1);
+    audit(&place, "lease-150", &format!("{flags} --time-limit 3"))
+        .says("no fault outlasted the timer of 150 s");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_search_names_what_it_has_not_tried() {
+    let place = store("");
+    audit(&place, "lease-100", "--faults kill --time-limit 3 --runs 1")
+        .with(0)
+        .says("outlasting the timer of 100 s: crash of n1 (long outages need");
+    assert_eq!(
+        place.json("verdict.json")["search"]["untried_faults"],
+        serde_json::json!([])
+    );
 }
 
 #[needs(ptrace)]
 #[test]
 fn a_maelstrom_program_has_warm_runs() {
     let flags = format!(
-        "--virtual-time --workload echo --nodes 2 --time-limit 2 --faults none --seed {}",
-        3_u64 << 62
+        "--virtual-time --workload echo --nodes 2 --time-limit 2 --faults none --seed {DEEP_SEED}"
     );
     let place = Place::new();
     audit_program(&place, &flags, &rust("uses-a-timer")).with(0);

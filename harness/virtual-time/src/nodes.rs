@@ -196,6 +196,8 @@ pub struct Trap {
     pub rule: Rule,
     /// A host whose calls it ignores, or [`NOWHERE`](hosts::NOWHERE).
     pub spares: Host,
+    /// The only host whose calls it waits for.
+    pub only: Option<Host>,
     /// True if the trap fires after the call, and not before it.
     pub is_after: bool,
     /// How long the thread is held.
@@ -212,6 +214,12 @@ pub enum Rule {
         sites: u8,
         silence_us: u64,
         odds: u64,
+    },
+    /// The first such point after `ordinal` others.
+    Nth {
+        sites: u8,
+        silence_us: u64,
+        ordinal: u64,
     },
     /// Any point after about `mean_us`. All have the same chance, however often they are reached.
     Any { sites: u8, mean_us: u64 },
@@ -258,6 +266,8 @@ pub(crate) enum NodeOrder {
     Retime(Timing),
     DelayBranches(Duration),
     CountFileChanges,
+    CountWaits,
+    ListTimers,
     Arm(Trap),
     Calm,
     Signal(Host, i32),
@@ -267,7 +277,6 @@ pub(crate) enum NodeOrder {
     ListDeaths(Host),
     WatchLog(Host, PathBuf),
     ListLogWrites(Host),
-    Report(PathBuf),
 }
 
 fn order(order: NodeOrder) -> io::Result<()> {
@@ -303,6 +312,18 @@ pub fn delay_branches(delay: Duration) -> io::Result<()> {
 /// Returns the number of files that each node has created, renamed, truncated or removed during the test.
 pub fn file_changes() -> io::Result<Vec<u64>> {
     order(NodeOrder::CountFileChanges)?;
+    Ok(decode(&fs::read(REPLY)?))
+}
+
+/// Returns how often the threads of all nodes have waited.
+pub fn waits() -> io::Result<u64> {
+    order(NodeOrder::CountWaits)?;
+    Ok(decode(&fs::read(REPLY)?).iter().sum())
+}
+
+/// Returns the lengths of the timers that nodes have set, in ascending order.
+pub fn timers_us() -> io::Result<Vec<u64>> {
+    order(NodeOrder::ListTimers)?;
     Ok(decode(&fs::read(REPLY)?))
 }
 
@@ -361,18 +382,6 @@ pub fn log_writes(host: Host) -> io::Result<Vec<LogWrite>> {
     Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
 }
 
-/// Writes what the nodes have [`Reached`] to a file.
-pub fn report(file: &Path) -> io::Result<()> {
-    order(NodeOrder::Report(file.to_owned()))
-}
-
-/// The activity of nodes during a test.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reached {
-    /// Digests of points and of their orders, each with the time at which it first appeared.
-    pub situations: Vec<(u64, u64)>,
-}
-
 /// Returns numbers as little-endian bytes.
 pub(crate) fn encode(numbers: &[u64]) -> Vec<u8> {
     numbers
@@ -390,21 +399,4 @@ pub(crate) fn decode(bytes: &[u8]) -> Vec<u64> {
         .copied()
         .map(u64::from_le_bytes)
         .collect()
-}
-
-impl Reached {
-    pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let pairs = self.situations.iter();
-        pairs
-            .flat_map(|&(id, at_us)| encode(&[id, at_us]))
-            .collect()
-    }
-
-    /// Reads a [`report`].
-    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        let numbers = decode(bytes);
-        let (pairs, rest) = numbers.as_chunks();
-        let situations = pairs.iter().map(|&[id, at_us]| (id, at_us)).collect();
-        rest.is_empty().then_some(Self { situations })
-    }
 }

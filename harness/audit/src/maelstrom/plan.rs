@@ -24,7 +24,7 @@ use super::network::Latency;
 use super::setup::WorldSetup;
 use crate::Availability;
 use crate::live::capabilities;
-use crate::world::warm_start;
+use crate::world::is_warm;
 
 /// In a stepped run, how long a fault lasts, and the time between two faults, in microseconds. Faults are rarer than for
 /// our own protocols, because programs take tenths of a real second to start.
@@ -131,7 +131,11 @@ impl Plan {
 
     /// Returns the options of this world's run, if it is warm.
     pub(super) fn warm_options(&self, seed: u64, start_us: u64) -> Option<WarmOptions> {
-        let (value_bytes_max, nodes) = (warm_start()?, self.world.config.nodes);
+        if !is_warm() {
+            return None;
+        }
+
+        let nodes = self.world.config.nodes;
         let families = self.selection().chosen(&capabilities(), seed).ok()?;
         // These programs seldom take snapshots, and many send all their data again and again.
         let mut depth = Depth::of(seed);
@@ -147,10 +151,9 @@ impl Plan {
             ),
             depth,
             operations_max: self.options.operations,
-            value_bytes_max,
             start_us,
             keeps_rate: false,
-            uses_profile: true,
+            may_extend: false,
         })
     }
 

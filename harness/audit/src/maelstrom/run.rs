@@ -19,7 +19,7 @@ use super::script::recorded;
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
 use crate::platform::pinned::Pinned;
-use crate::world::{as_scripted, feedback, keep_script, warm_start, workload_options};
+use crate::world::{as_scripted, feedback, is_warm, keep_script, workload_options};
 
 /// Makes and judges a run. Its world is kept for a closer look at the run.
 pub(super) fn run_from(
@@ -126,7 +126,7 @@ fn workload(plan: &Plan) -> Workload {
         1_000_000
     };
     let mut workload = entry.workload(&workload_options(options));
-    if !is_whole && warm_start().is_none() {
+    if !is_whole && !is_warm() {
         let gap_us = (1e6 / plan.rate_per_s).round() as u64;
         workload.generator = workload.generator.stagger(gap_us);
     }

@@ -50,12 +50,17 @@ impl Plan {
         for (name, value) in parameters.chain(&self.settings.variables) {
             parts.push(format!("--set {}", quoted(&format!("{name}={value}"))));
         }
-        parts.extend(load_flags(
-            &self.options_of(Lineage::of(seed).root),
+
+        let options = self.options_of(Lineage::of(seed).root);
+        let flags = load_flags(
+            &options,
             self.rate_per_s,
             self.availability,
             self.isolation.as_ref(),
-        ));
+        );
+        // A time limit would keep a warm run from extending itself.
+        let may_extend = self.search.shortens && Lineage::of(seed).warm_up().is_some();
+        parts.extend(flags.filter(|it| !(may_extend && it.starts_with("--time-limit"))));
         parts.extend(self.time.flag().map(str::to_owned));
         parts.push(format!("--seed {seed}"));
         parts.join(" ")

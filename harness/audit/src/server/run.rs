@@ -4,8 +4,11 @@
 use std::sync::Arc;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::generator::{phases, seq, sleep};
 use tribunal_engine::plan::nemesis::Nemesis;
+use tribunal_engine::run::coverage::Coverage;
+use tribunal_engine::run::fault_coverage::longest_outage_us;
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_engine::run::system::drive::{Options, drive};
 use tribunal_engine::util::log;
@@ -64,7 +67,7 @@ pub(super) fn make(
         options.generator = cluster.steering.warm(warm, options.generator);
         options.nemesis = Nemesis::default();
     }
-    let mut options = as_scripted(plan.time, options);
+    let mut options = follow_script(plan, options);
     options.final_generator = cluster.recovery.extend(options.final_generator);
     // The final operations of a Rust test already continue until each kind has succeeded.
     if plan.has_clients() && embedded::host().is_none() {
@@ -105,10 +108,54 @@ pub(super) fn make(
         cluster.await_steady_nodes(stop);
     }
     cluster.end(&mut driven.faults);
+    count_faults(&mut cluster, &driven.faults);
     cluster.await_late_setup(stop);
     cluster.read_while_down(stop);
     cluster.stop();
     Ok(EndedRun::new(cluster, driven))
+}
+
+/// Applies the script of this world, if it has one. Without clients, no operation keeps the run going until its end.
+fn follow_script(plan: &Plan, options: Options) -> Options {
+    let mut options = as_scripted(plan.time, options);
+    if !plan.has_clients()
+        && plan.settings.templates.is_empty()
+        && let Some(script) = given_script(plan.time)
+    {
+        options.generator = seq([sleep(script.healed_us), options.generator]);
+    }
+    options
+}
+
+/// Records which classes of faults a run has tried, and which stated timers it has outlasted. Only the kinds
+/// that were `effective` count.
+fn count_faults(cluster: &mut Cluster, effective: &Coverage) {
+    let mut faults = cluster.run_log.faults().to_vec();
+    faults.retain(|(_, it)| {
+        it.is_end()
+            || effective
+                .faults
+                .get(it.kind())
+                .is_some_and(|kind| kind.count > 0)
+    });
+
+    // A sequential seed has the limits of the next one, in which faults overlap.
+    if let Some(allowed) = cluster.plan.allowed_faults(cluster.seed | 1) {
+        cluster.steering.classify(&allowed, &faults);
+        let can_extend = cluster.plan.search.shortens && cluster.plan.allows_warm_up();
+        cluster.steering.feedback.faults.is_limited = !can_extend || allowed.longest_us < u64::MAX;
+    }
+
+    for timer_us in cluster.plan.settings.tables.faults.timers().stated_us {
+        if longest_outage_us(&faults) > timer_us {
+            cluster.evidence.counts.add(
+                Obligation::Timer {
+                    duration_ms: timer_us / 1_000,
+                },
+                1,
+            );
+        }
+    }
 }
 
 /// Tells the cluster whether a script has its faults, and its operations.

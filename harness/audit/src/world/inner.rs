@@ -8,7 +8,7 @@
 //! ```
 
 use std::path::Path;
-use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -63,7 +63,7 @@ pub struct InnerRun {
     pub plan: usize,
     /// The root of the run's seed. The world reveals its branches later.
     pub(super) seed: u64,
-    /// For a warm run, the size of the largest value that it may write.
+    /// Set for a warm run. Stored worlds have a number here, which has no meaning.
     pub(super) warm: Option<u64>,
     /// The number of clients, if a script needs another than the audit has.
     pub clients: Option<usize>,
@@ -73,12 +73,11 @@ pub struct InnerRun {
     pub finished_dir: Option<String>,
 }
 
-/// Set if this process makes or judges a warm run.
-static WARM: OnceLock<u64> = OnceLock::new();
+static IS_WARM: AtomicBool = AtomicBool::new(false);
 
-/// Returns the size of the largest value that this process's run may write, if that run is warm.
-pub(crate) fn warm_start() -> Option<u64> {
-    WARM.get().copied()
+/// Returns whether this process makes or judges a warm run.
+pub(crate) fn is_warm() -> bool {
+    IS_WARM.load(Ordering::Relaxed)
 }
 
 /// Returns the folder for the nodes of all runs inside a world.
@@ -89,9 +88,7 @@ pub(super) fn inner_folder() -> &'static Path {
 impl InnerRun {
     /// Makes this the run of the process. Call it before creating the plans.
     pub fn begin(&self) {
-        if let Some(bytes) = self.warm {
-            WARM.set(bytes).expect("a process has one run");
-        }
+        IS_WARM.store(self.warm.is_some(), Ordering::Relaxed);
     }
 
     pub(super) fn arguments(&self) -> [String; 2] {

@@ -29,13 +29,14 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde_json::Value as Json;
-use tribunal_checkers::Verdict;
+use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::ErrorLine;
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::lineage::Lineage;
-use tribunal_engine::plan::nemesis::Fault;
+use tribunal_engine::plan::nemesis::{Fault, Timers};
 use tribunal_engine::plan::script::Script;
+use tribunal_engine::run::warm::has_large_values;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::subject::{
     Artifacts, Attempt, Description, Observed, Repeat, Sampling, Scripted, Subject,
@@ -46,7 +47,7 @@ use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
 pub use cpu::cpu_times;
-pub(crate) use inner::warm_start;
+pub(crate) use inner::is_warm;
 pub use inner::{INNER_RUN, InnerRun, JudgedApart};
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
@@ -58,8 +59,8 @@ pub use recipe::{RecordedAudit, probe_here, recorded_audit, recorded_world};
 use replay::replay_command;
 pub use replay::{Likeness, replay, replay_with, timeline};
 pub(crate) use script::{
-    add_scripted_faults, as_scripted, given_script, keep_script, scripted_hit, scripted_holds,
-    wait_limit_us,
+    add_scripted_faults, as_scripted, given_script, is_script_due, keep_script, scripted_hit,
+    scripted_holds, wait_limit_us,
 };
 use script::{read_script, take_script};
 pub(crate) use steering::{Steering, begin_test, workload_options};
@@ -107,6 +108,7 @@ impl<E> Drop for InVirtualTime<E> {
 struct Extras<'a> {
     script: Option<(&'a Script, Attempt)>,
     patience: Option<Duration>,
+    is_trial: bool,
 }
 
 /// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
@@ -157,7 +159,7 @@ pub fn as_search<E>(plans: &mut [InVirtualTime<E>], corpus: Corpus) {
 /// Returns the branches of a seed. A quarter of them also change the order of threads and the latencies. In the others,
 /// the nodes repeat what they did until a fault interferes, so the faults can be aimed at that. `script` is that of
 /// a warm run.
-fn branches_of(lineage: &Lineage, script: Option<&Script>) -> Vec<Branch> {
+fn branches_of(lineage: &Lineage, script: Option<&Script>, value_bytes_max: u64) -> Vec<Branch> {
     // Without a script, the world adds the length of the warm-up itself.
     let origin = match script.map(|it| it.warm_up) {
         Some(Some(end)) => Duration::from_micros(end.at_us),
@@ -167,7 +169,7 @@ fn branches_of(lineage: &Lineage, script: Option<&Script>) -> Vec<Branch> {
     let first = lineage.seed_after_warm_up().map(|seed| Branch {
         after: origin + AFTER_WARM_UP,
         seed: Some(seed),
-        note: seed.to_string(),
+        note: format!("{seed} {value_bytes_max}"),
     });
     let earliest = first.as_ref().map_or(Duration::ZERO, |it| it.after);
 
@@ -234,13 +236,13 @@ impl<E: Subject> InVirtualTime<E> {
             };
             let extras = Extras {
                 script: Some((&script, attempt)),
+                is_trial: true,
                 ..Extras::default()
             };
             let run = self.run_and_judge(0, extras, &folder, stop);
 
             // A folder that remains does no harm.
             let _ = fs::remove_dir_all(folder);
-            snapshots::release();
             run.map_or(0, |run| probe.largest(&run.outcomes.history))
         })
     }
@@ -267,22 +269,36 @@ impl<E: Subject> InVirtualTime<E> {
             audit: self.audit.clone(),
             plan: self.index,
             seed: root,
-            warm: is_warm.then(|| self.value_bytes_max(stop)),
+            warm: is_warm.then_some(0),
             clients: extras.script.and_then(|it| it.0.clients),
             ..InnerRun::default()
         };
         let limit = if is_warm {
-            self.limit + WARM_UP_MAX
+            self.limit + WARM_UP_MAX + Duration::from_micros(Timers::EXTENSION_MAX_US)
         } else {
             self.limit
         };
 
         let recipe = Recipe::new(run, seed, limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
-        recipe.branches = branches_of(&lineage, extras.script.map(|it| it.0).filter(|_| is_warm));
+        let needs_limit = is_warm
+            && extras.script.is_none()
+            && lineage.seed_after_warm_up().is_some_and(has_large_values);
+        let value_bytes_max = if needs_limit {
+            self.value_bytes_max(stop)
+        } else {
+            0
+        };
+        let script = if is_warm {
+            extras.script.map(|it| it.0)
+        } else {
+            None
+        };
+        recipe.branches = branches_of(&lineage, script, value_bytes_max);
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
+        recipe.is_trial = extras.is_trial;
         recipe.patience = extras.patience.or(Some(trial::PATIENCE));
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
@@ -314,6 +330,7 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = judged?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
+        run.feedback.has_failed = run.outcomes.verdict.answer() == Answer::Invalid;
 
         let lines = std::mem::take(&mut run.evidence.error_lines);
         let lines = lines.iter().cloned().map(|line| ErrorLine { seed, ..line });

@@ -75,7 +75,7 @@ pub(super) fn run_world(
     let pinned = Pinned::to_one_processor();
     let ran = match (&recipe.script, recipe.branches.last()) {
         // A replay shows that the run does not depend on a snapshot.
-        _ if recipe.is_replay => world.run_until(stop),
+        _ if recipe.is_replay || recipe.is_trial => world.run_until(stop),
         (Some(script), _) => snapshots::run_scripted(&world, second_part_after(script), stop),
         (None, Some(_)) if recipe.is_warm() => snapshots::run_warm(&world, &recipe.branches, stop),
         (None, Some(branch)) => snapshots::run(&world, branch.after, stop),

@@ -95,6 +95,9 @@ pub(crate) struct Recipe {
     pub(crate) outcome: Option<Outcome>,
     #[serde(skip)]
     pub(super) is_replay: bool,
+    /// True for the trial of large values, whose beginning no other run shares.
+    #[serde(skip)]
+    pub(super) is_trial: bool,
     /// For a replay, where the recorded files are now, and the checksums of the recorded run.
     #[serde(skip)]
     moved: Moved,
@@ -185,6 +188,7 @@ impl Recipe {
             files: BTreeMap::new(),
             outcome: None,
             is_replay: false,
+            is_trial: false,
             moved: Moved::default(),
             expected: None,
         })

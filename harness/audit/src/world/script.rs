@@ -16,7 +16,7 @@ use tribunal_engine::run::system::drive::{Driven, Options};
 use tribunal_histories::{EventRecord, Kind, Process};
 use tribunal_virtual_time::{Branch, hosts};
 
-use super::inner::{inner_folder, warm_start};
+use super::inner::{inner_folder, is_warm};
 use crate::Time;
 
 /// The file with the script, in the folder of a new world.
@@ -210,6 +210,14 @@ pub(crate) fn scripted_holds(now_us: u64) -> Vec<(usize, Hold)> {
     new.map(|number| (number, left.holds[number].0)).collect()
 }
 
+/// Returns whether the script has to read its second part or to give up on a call before this time.
+pub(crate) fn is_script_due(before_us: u64) -> bool {
+    let left = left();
+    let is_missed =
+        |(hold, round): &(Hold, Round)| hold.within_us.1 < before_us && !round.is_empty();
+    left.continues.is_some_and(|it| it.0 <= before_us + READ_US) || left.holds.iter().any(is_missed)
+}
+
 /// Records that the trap of a scripted hold has sprung. Returns when the faults begin that have waited for it.
 pub(crate) fn scripted_hit(number: usize, now_us: u64) -> Option<u64> {
     left().release(number, now_us)
@@ -249,7 +257,13 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
         .rev()
         .take(trailing)
         .take_while(|it| it.1.is_end());
-    let kept = log.faults().len() - driven.healed_after.map_or(0, |_| ends.count());
+    let has_operations = log.events().iter().any(|it| it.process != Process::Nemesis);
+    let dropped = if has_operations && driven.healed_after.is_some() {
+        ends.count()
+    } else {
+        0
+    };
+    let kept = log.faults().len() - dropped;
 
     Script {
         operations: log
@@ -303,7 +317,7 @@ pub(crate) fn as_scripted(time: Time, mut options: Options) -> Options {
     left().add(script);
     options.nemesis = Nemesis::scripted([]);
     if let Some(until_us) = workload_until_us {
-        if warm_start().is_some() {
+        if is_warm() {
             options.generator = options.generator.stagger(GAP_US);
         }
         options.generator = options.generator.time_limit(until_us);

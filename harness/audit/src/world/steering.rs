@@ -4,20 +4,24 @@
 //! the first of them brings the seed of everything after it. That is where the search takes its snapshot.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use tribunal_engine::plan::generator::Generator;
 use tribunal_engine::plan::lineage::MOMENT_US;
-use tribunal_engine::plan::nemesis::{Nemesis, NemesisContext};
+use tribunal_engine::plan::nemesis::{AllowedFaults, Fault, Nemesis, NemesisContext};
 use tribunal_engine::plan::script::WarmUpEnd;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::feedback::Feedback;
-use tribunal_engine::run::warm::{WarmOptions, WarmRun};
+use tribunal_engine::run::warm::{Sensors, WarmOptions, WarmRun};
+use tribunal_histories::NodeSet;
 use tribunal_virtual_time::{hosts, nodes};
 
-use super::inner::warm_start;
+use super::inner::is_warm;
 use super::script::given_script;
 use crate::Time;
+
+/// The time between two updates of the timers that the programs have set.
+const TIMERS_EVERY_US: u64 = 2_000_000;
 
 #[derive(Default)]
 pub(crate) struct Steering {
@@ -25,6 +29,9 @@ pub(crate) struct Steering {
     phase: Phase,
     /// The number of branches that the run has taken.
     branches: usize,
+    /// The leaders so far, each set with the time from which it led.
+    leaders: Vec<(u64, NodeSet)>,
+    timers_due_us: u64,
     pub(crate) warm_up: Option<WarmUpEnd>,
     pub(crate) feedback: Feedback,
 }
@@ -46,7 +53,7 @@ enum Phase {
 
 /// Returns the options for the operations of this world's run. A warm run sets their pace and their end itself.
 pub(crate) fn workload_options(options: workload::Options) -> workload::Options {
-    if warm_start().is_none() {
+    if !is_warm() {
         return options;
     }
     workload::Options {
@@ -58,7 +65,7 @@ pub(crate) fn workload_options(options: workload::Options) -> workload::Options 
 
 /// Begins the test of this world. From here on, the world records messages if it was asked to.
 pub(crate) fn begin_test() -> io::Result<()> {
-    if warm_start().is_none() {
+    if !is_warm() {
         return hosts::begin();
     }
 
@@ -95,6 +102,11 @@ impl Steering {
             return Ok(None);
         }
 
+        let leaders = context.leaders.iter().copied().collect();
+        if self.leaders.last().is_none_or(|it| it.1 != leaders) {
+            self.leaders.push((context.time_us, leaders));
+        }
+
         match self.phase {
             Phase::WarmUp => {
                 if let Some(at_us) = self.poll_warm_up(nemesis, context)? {
@@ -104,8 +116,13 @@ impl Steering {
             }
             Phase::Between(at_us) if context.time_us >= at_us + MOMENT_US => {
                 if let Some(warm) = &mut self.warm {
-                    let seed = next_branch(&mut self.branches)?.ok_or(io::ErrorKind::NotFound)?;
-                    let seed = warm.begin_faults(seed, context.time_us, nemesis);
+                    let (seed, value_bytes_max) =
+                        next_branch(&mut self.branches)?.ok_or(io::ErrorKind::NotFound)?;
+                    let seed = warm.begin_faults(seed, value_bytes_max, context.time_us, nemesis);
+                    nemesis.learn_timers(&nodes::timers_us()?);
+                    if let Some((_, profile)) = &mut self.feedback.warm_up {
+                        profile.value_bytes_max = value_bytes_max;
+                    }
                     self.warm_up = Some(WarmUpEnd { at_us, seed });
                 }
                 self.phase = Phase::Faults;
@@ -117,6 +134,17 @@ impl Steering {
         Ok(None)
     }
 
+    /// Adds the faults of a run that has ended to its feedback.
+    pub(crate) fn classify(&mut self, allowed: &AllowedFaults, faults: &[(u64, Fault)]) {
+        let failover_us = self.feedback.warm_up.and_then(|it| it.1.failover_us);
+        self.feedback
+            .faults
+            .add_run(allowed, failover_us, faults, &self.leaders);
+
+        let seen_us = nodes::timers_us().unwrap_or_default();
+        self.feedback.faults.timers_us = [&allowed.timers.stated_us[..], &seen_us].concat();
+    }
+
     /// Returns the end of the warm-up, once that is known.
     fn poll_warm_up(
         &mut self,
@@ -126,7 +154,7 @@ impl Steering {
         let Some(warm) = &mut self.warm else {
             return Ok(self.warm_up.map(|it| it.at_us));
         };
-        let Some(profile) = warm.warm_up(nemesis, context, &mut file_changes) else {
+        let Some(profile) = warm.warm_up(nemesis, context, &Supervisor) else {
             return Ok(None);
         };
 
@@ -136,7 +164,12 @@ impl Steering {
     }
 
     fn poll_faults(&mut self, nemesis: &mut Nemesis, context: &NemesisContext) -> io::Result<()> {
-        while let Some(seed) = next_branch(&mut self.branches)? {
+        if context.time_us >= self.timers_due_us {
+            self.timers_due_us = context.time_us + TIMERS_EVERY_US;
+            nemesis.learn_timers(&nodes::timers_us()?);
+        }
+
+        while let Some((seed, _)) = next_branch(&mut self.branches)? {
             match &mut self.warm {
                 Some(warm) => warm.branch(seed, context.time_us, nemesis),
                 None => nemesis.branch(seed, context.time_us),
@@ -144,7 +177,7 @@ impl Steering {
         }
 
         if let Some(warm) = &mut self.warm {
-            warm.follow_faults(nemesis, context, &mut file_changes);
+            warm.follow_faults(nemesis, context, &Supervisor);
             // A later branch would miss the last crash, or the end.
             self.feedback.branches_until = warm.end_us().saturating_sub(2 * MOMENT_US);
         }
@@ -152,16 +185,31 @@ impl Steering {
     }
 }
 
-/// Without an answer from the supervisor, the profile says that no rare work was seen.
-fn file_changes() -> Vec<u64> {
-    nodes::file_changes().unwrap_or_default()
+/// Asks the supervisor. Without an answer, the profile says that nothing was seen.
+struct Supervisor;
+
+impl Sensors for Supervisor {
+    fn file_changes(&self) -> Vec<u64> {
+        nodes::file_changes().unwrap_or_default()
+    }
+
+    fn waits(&self) -> u64 {
+        nodes::waits().unwrap_or_default()
+    }
+
+    fn date_us(&self) -> u64 {
+        UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64
+    }
 }
 
-/// Returns the seed of the next branch, if the world has taken it.
-fn next_branch(taken: &mut usize) -> io::Result<Option<u64>> {
+/// Returns the seed of the next branch, if the world has taken it, and the size of its large values.
+fn next_branch(taken: &mut usize) -> io::Result<Option<(u64, u64)>> {
     let Some(note) = hosts::branch_note(*taken) else {
         return Ok(None);
     };
     *taken += 1;
-    note.parse().map(Some).map_err(io::Error::other)
+
+    let number = |text: &str| text.parse().map_err(io::Error::other);
+    let (seed, bytes) = note.split_once(' ').unwrap_or((&note, "0"));
+    Ok(Some((number(seed)?, number(bytes)?)))
 }

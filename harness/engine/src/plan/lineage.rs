@@ -20,19 +20,23 @@ const WARM: u64 = 1 << 62;
 pub(crate) const CONTINUATIONS: u64 = 1 << 11;
 pub(crate) const WARM_UPS: u64 = ROOTS / CONTINUATIONS;
 
-/// The depths that consecutive warm-ups have in turn. They pass round numbers, at which servers have their limits.
+/// The number of consecutive seeds that avoid repeating each other's faults.
+pub(crate) const SEEDS_PER_BLOCK: u64 = 128;
+
+/// The depths that consecutive warm-ups have in turn. The first is cheap, and the others pass round numbers, at which
+/// servers have their limits.
 pub(crate) const DEPTHS: [Depth; 4] = [
+    Depth {
+        updates: 220,
+        has_lag: true,
+    },
     Depth {
         updates: 1_050,
         has_lag: true,
     },
     Depth {
-        updates: 300,
-        has_lag: false,
-    },
-    Depth {
         updates: 550,
-        has_lag: true,
+        has_lag: false,
     },
     Depth {
         updates: 4_200,
@@ -123,7 +127,7 @@ impl Lineage {
         self.continuation.map(|_| self.root / 2)
     }
 
-    /// Returns the seed of the decisions after the warm-up. Its low bits count the runs, so that styles can take turns.
+    /// Returns the seed of the decisions after the warm-up. Its low bits count the runs, so that profiles can take turns.
     pub fn seed_after_warm_up(&self) -> Option<u64> {
         let number = self.continuation?;
         Some(Digest(self.root).then(&number).0 & !(CONTINUATIONS - 1) | number)

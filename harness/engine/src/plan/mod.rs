@@ -3,6 +3,7 @@
 //! A [workload] generates the operations, and the [nemesis] the faults. Both draw from the seed, whose bits [recipe] and
 //! [lineage] interpret. A [script] replaces them with a fixed list.
 
+pub mod ablation;
 pub mod affinity;
 pub mod generator;
 pub mod lineage;

@@ -20,6 +20,7 @@ impl Stream {
     pub const OVERLAP_LANES: Self = Self(Domain::Swarm, 0, 11);
     pub const WARM_RUN: Self = Self(Domain::Swarm, 0, 12);
     pub const NEARBY_RUN: Self = Self(Domain::Swarm, 0, 13);
+    pub const CASES: Self = Self(Domain::Swarm, 0, 14);
     pub const OVERLAP_ROUNDS: Self = Self(Domain::Nemesis, 0, 11);
     pub const DISK_LATENCY: Self = Self(Domain::Disk, u64::MAX, 0);
     pub const RARE_WORK: Self = Self(Domain::Disk, u64::MAX, 1);

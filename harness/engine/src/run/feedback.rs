@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::fault_coverage::FaultCoverage;
+
 /// The coverage of a run.
 ///
-/// A *feature* is the digest of some behaviour, such as two kinds of steps in a row, or a log line without its
-/// numbers. Its *position* counts events in a simulation, and microseconds in an audit.
+/// A *feature* is the digest of some behaviour, such as two kinds of steps or messages in a row. Its *position* counts
+/// events in a simulation, and microseconds elsewhere. Audits of servers have only goals, because features gained nothing.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Feedback {
     /// The features, each with the position at which it first appeared.
@@ -20,6 +22,9 @@ pub struct Feedback {
     pub branches_until: u64,
     /// The end of the warm-up and its measurements, if the run has completed one.
     pub warm_up: Option<(u64, Profile)>,
+    pub faults: FaultCoverage,
+    /// True if the run has violated a property, even if that failure is accepted.
+    pub has_failed: bool,
 }
 
 /// The measurements of a [warm-up](crate::run::warm). Times are in microseconds.
@@ -33,7 +38,9 @@ pub struct Profile {
     pub recovery_us: Option<u64>,
     /// The updates between two snapshots, log rotations or other changes of a node's list of files.
     pub rare_work_every: Option<u64>,
-    /// The size of the largest value that the system accepts, or 0 if it accepts only numbers.
+    /// The waits of all nodes' threads in an idle second. They are a measure of what waiting costs.
+    pub idle_waits_per_s: u64,
+    /// The size of the largest value that the system accepts, or 0 if no large value was written.
     pub value_bytes_max: u64,
     /// The operations of the warm-up, and the successful updates among them.
     pub operations: u64,

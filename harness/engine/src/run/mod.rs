@@ -7,6 +7,7 @@ pub mod assertions;
 pub mod coverage;
 pub mod disk;
 pub mod events;
+pub mod fault_coverage;
 pub mod fault_spans;
 pub mod feedback;
 pub mod orchestrator;

@@ -91,7 +91,8 @@ impl Orchestrator {
         value: &Value,
     ) {
         if kind == Kind::Ok {
-            self.nemesis.note_success(now_us);
+            self.nemesis
+                .note_success(now_us, !self.interpreter.is_reading(thread));
         }
         self.watch.complete(now_us, thread, node, kind, value);
         self.interpreter.complete(now_us, thread, kind, value);

@@ -12,6 +12,8 @@ from typing import BinaryIO
 port, bug, is_new = int(sys.argv[1]), sys.argv[2], "v2" in sys.argv
 log, started = Path("log"), time.time()
 has_restarted = log.exists()
+heartbeat = Path("heartbeat")
+heartbeat.touch()
 file = log.open("ab", buffering=0)
 
 lines = log.read_bytes().splitlines()
@@ -20,6 +22,8 @@ if bug == "long-line":
 if bug == "long-log":
     lines = lines[:1_000]
 if bug == "new-format" and is_new:
+    lines = []
+if bug.startswith("lease-") and time.time() - float(heartbeat.read_text() or "inf") > int(bug[6:]):
     lines = []
 values = {line.split()[0]: line.split()[1] for line in lines}
 
@@ -33,6 +37,8 @@ def stop(*_: object) -> None:
 def reply(command: bytes, key: bytes, value: bytes = b"") -> bytes:
     if bug == "expiry" and abs(time.time() - started) > 600:
         values.clear()
+    if bug.startswith("lease-"):
+        heartbeat.write_text(str(time.time()))
     if command == b"GET":
         return b"$%d\r\n%s\r\n" % (len(values[key]), values[key]) if key in values else b"$-1\r\n"
 
@@ -52,7 +58,7 @@ if has_restarted and bug == "hang":
 
 connections: dict[socket.socket, BinaryIO] = {}
 while True:
-    for ready in select.select([listener, *connections], [], [])[0]:
+    for ready in select.select([listener, *connections], [], [], 100 if bug == "lease-100" else None)[0]:
         if ready is listener:
             connection = listener.accept()[0]
             connections[connection] = connection.makefile("rb")

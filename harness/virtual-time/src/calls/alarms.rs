@@ -42,6 +42,7 @@ impl Supervisor {
     ) -> Result<[Time; 2], Errno> {
         let old = self.alarm_setting(process, number)?;
         self.alarm(process, number)?.schedule = schedule;
+        self.note_timer(process, schedule);
         self.kernel.plan_alarm(schedule, (process, number));
         Ok(old)
     }

@@ -107,6 +107,7 @@ pub(super) fn timerfd_settime(
 
     let reports_jumps =
         flags & libc::TFD_TIMER_CANCEL_ON_SET != 0 && matches!(schedule.clock, Clock::Date(_));
+    supervisor.note_timer(call.process, schedule);
     supervisor.kernel.set_timer(id, schedule, reports_jumps)?;
     old.write_optional(setting)?;
     Ok(Reply::Result(0))

@@ -166,6 +166,7 @@ impl Supervisor {
         if call.again.is_none() {
             self.digest.add(call.number << 32 | call.thread as u64);
             self.add_checksum(&call);
+            self.note_deadline(call.process, call.thread, wait.until);
         }
         // A signal that arrived before the thread began to wait would be lost, so it ends the call at once.
         // A wait for a child learns of SIGCHLD by itself.

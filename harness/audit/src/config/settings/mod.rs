@@ -351,12 +351,14 @@ impl Settings {
         Vec::from_iter(values.map(|_| "faults.value_bytes_max"))
     }
 
-    /// Returns the time for which a run in virtual time waits until the system works again.
+    /// Returns the time for which a run in virtual time waits for stated timers, and until the system works again.
     pub fn recovery_limit(&self) -> Duration {
-        Duration::from_micros(self.recovery_limit_us())
+        Duration::from_micros(
+            self.recovery_limit_us() + self.tables.faults.timers().stated_wait_us(),
+        )
     }
 
-    /// Returns the same in microseconds. It covers every wait that the file asks for.
+    /// Returns the latter in microseconds. It covers every wait that the file asks for.
     pub(crate) fn recovery_limit_us(&self) -> u64 {
         let faults = &self.tables.faults;
         let waits_us = faults.settle_us().max(self.eventually_us());

@@ -14,7 +14,7 @@ use std::num::NonZeroU32;
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use toml::Spanned;
-use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, STOP, UPGRADE, add_family};
+use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, STOP, Timers, UPGRADE, add_family};
 
 use crate::config::claims::DISK_ERRORS;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
@@ -30,6 +30,8 @@ pub(crate) struct FaultsTable {
     pub(crate) needs_operator: Vec<Text>,
     pub(crate) down_max: Option<DownMax>,
     pub(crate) jump_max_ms: Option<NonZeroU32>,
+    /// Timers of the programs that faults should outlast.
+    pub(crate) timers_ms: Vec<NonZeroU32>,
     pub(crate) value_bytes_max: Option<u64>,
     pub(crate) survives: Vec<Text>,
     /// The user's own faults, by their names.
@@ -39,7 +41,7 @@ pub(crate) struct FaultsTable {
 #[derive(Debug, Deserialize)]
 #[serde(
     deny_unknown_fields,
-    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, jump_max_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
+    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, jump_max_ms, timers_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
 )]
 pub(crate) struct OwnFaultTable {
     pub(crate) begin: CommandLine,
@@ -109,6 +111,13 @@ impl FaultsTable {
 
     pub(crate) fn declared_recovery_us(&self) -> Option<u64> {
         self.recovery_ms.map(|it| 1_000 * u64::from(it.get()))
+    }
+
+    pub(crate) fn timers(&self) -> Timers {
+        Timers {
+            stated_us: Vec::from_iter(self.timers_ms.iter().map(|it| 1_000 * u64::from(it.get()))),
+            ..Timers::default()
+        }
     }
 
     /// Returns the pause before the final operations.
@@ -193,6 +202,7 @@ impl<'de> Deserialize<'de> for FaultsTable {
                         "recovery_ms" => table.recovery_ms = Some(map.next_value()?),
                         "down_max" => table.down_max = Some(map.next_value()?),
                         "jump_max_ms" => table.jump_max_ms = Some(map.next_value()?),
+                        "timers_ms" => table.timers_ms = map.next_value()?,
                         "value_bytes_max" => table.value_bytes_max = Some(map.next_value()?),
                         "needs_operator" => table.needs_operator = map.next_value()?,
                         "survives" => table.survives = map.next_value()?,

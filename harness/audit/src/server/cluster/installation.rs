@@ -11,7 +11,7 @@ use tribunal_histories::NodeId;
 use super::Cluster;
 use crate::platform::disk::DiskOrder;
 use crate::server::controls::Control;
-use crate::world::{given_script, warm_start};
+use crate::world::{given_script, is_warm};
 
 impl Cluster {
     /// Prepares the disks for the workload. The script of a world must have arrived.
@@ -27,7 +27,7 @@ impl Cluster {
             }
         }
         // The runs that share a warm-up choose after it. A shrunk script may have lost its warm-up.
-        if warm_start().is_none() || given_script(self.plan.time).is_some() {
+        if !is_warm() || given_script(self.plan.time).is_some() {
             self.choose_installation(self.seed);
         }
     }

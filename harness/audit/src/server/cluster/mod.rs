@@ -80,7 +80,7 @@ use crate::platform::process::node::ServerNode;
 use crate::platform::process::owner::Processes;
 use crate::platform::process::program::{Inside, ProgramStart};
 use crate::platform::process::remote;
-use crate::world::{Steering, begin_test, feedback, workload_options};
+use crate::world::{Steering, begin_test, workload_options};
 
 pub(super) struct Cluster {
     pub(super) plan: Plan,
@@ -472,10 +472,6 @@ impl Cluster {
         self.count_bootstraps(coverage);
         self.collect_evidence(coverage);
         self.finish_logs();
-        if self.triggers.is_some() {
-            let asked = feedback::ask_supervisor(&self.folder);
-            self.supervised(asked);
-        }
     }
 
     /// Returns the time of events that are read now. The clock of a run only starts with its workload.

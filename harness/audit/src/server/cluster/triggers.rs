@@ -9,7 +9,6 @@ use tribunal_engine::plan::nemesis::{
 use tribunal_engine::plan::script::Hold;
 use tribunal_engine::run::feedback::Feedback;
 use tribunal_engine::run::system::RunLog;
-use tribunal_histories::Digest;
 use tribunal_virtual_time::hosts;
 use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
 
@@ -67,7 +66,7 @@ impl CallTriggers {
                 feedback
                     .triggers
                     .push(call.point ^ u64::from(hit.trap.is_after));
-                Self::fire(nemesis, call, context, feedback)
+                nemesis.fire(Trigger::Call(call), context).map(|it| it.0)
             } else {
                 scripted_hit(call.lane, now_us)
             };
@@ -87,23 +86,6 @@ impl CallTriggers {
             .iter()
             .map(trap_for_trigger)
             .try_for_each(nodes::arm)
-    }
-
-    /// Fires the trigger of a call. Returns the time of its first fault, if it has one.
-    fn fire(
-        nemesis: &mut Nemesis,
-        call: SystemCall,
-        context: &NemesisContext,
-        feedback: &mut Feedback,
-    ) -> Option<u64> {
-        let (at_us, fault) = nemesis.fire(Trigger::Call(call), context).unzip();
-
-        // Each kind of fault at each point is a coverage feature.
-        if call.sites != Sites::OTHER {
-            let feature = Digest(call.point).then(&fault.map(|fault| fault.kind()));
-            feedback.features.push((feature.0, context.time_us));
-        }
-        at_us
     }
 
     /// Removes all triggers that have not fired.
@@ -178,6 +160,15 @@ fn trap_for_trigger(trigger: &CallTrigger) -> Trap {
             silence_us,
             odds,
         },
+        CallFilter::Nth {
+            sites,
+            silence_us,
+            ordinal,
+        } => Rule::Nth {
+            sites: sites.bits(),
+            silence_us,
+            ordinal,
+        },
         CallFilter::Any { sites, mean_us } => Rule::Any {
             sites: sites.bits(),
             mean_us,
@@ -198,6 +189,7 @@ fn trap_for_trigger(trigger: &CallTrigger) -> Trap {
         number: trigger.lane,
         rule,
         spares: trigger.spares.map_or(hosts::NOWHERE, host_of_node),
+        only: trigger.only.map(host_of_node),
         is_after: trigger.is_after,
         thread_us: trigger.thread_us,
         connection_us: trigger.connection_us,
@@ -214,6 +206,7 @@ fn trap_for_hold(number: usize, hold: &Hold) -> Trap {
             within_us: hold.within_us,
         },
         spares: hosts::NOWHERE,
+        only: None,
         is_after: hold.is_after,
         thread_us: hold.thread_us,
         connection_us: hold.connection_us,

@@ -97,8 +97,6 @@ pub(super) fn judge(
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
     if let Some(mut feedback) = run.feedback.clone() {
-        feedback.features.extend(output.features);
-        feedback.features.extend(run.printed.states.clone());
         feedback
             .goals
             .extend(output.goals.into_iter().chain(run.received.goals.clone()));

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::violated::PROCESSES;
-use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{Digest, History, NodeId};
 
 use crate::config::tables::output::OutputProperties;
@@ -13,12 +12,8 @@ use crate::ending::invalid;
 use crate::output::shown;
 use crate::server::keyed::{Checked, Output, at_least_once, at_most_once, exclusive};
 use crate::server::logs::lines::Line;
-use crate::server::logs::reports::{is_deliberate, signature, template};
+use crate::server::logs::reports::{is_deliberate, signature};
 use crate::server::violations::{Phase, Violation};
-
-/// The most templates of lines that count as features, and the characters of each that do.
-const TEMPLATES_MAX: usize = 500;
-const TEMPLATE_LENGTH: usize = 160;
 
 const SHUTDOWN_ADVICE: &str = "It appeared in the shutdown after the run. If that is normal, narrow the pattern, or add \
                                one to `ignore` in [output].";
@@ -38,9 +33,7 @@ pub(super) struct JudgedOutput {
     pub(super) exercised: BTreeMap<&'static str, u64>,
     /// The first report of a defect that a fault excuses.
     pub(super) excused: Option<String>,
-    /// Digests of the templates of lines, each with a time by which it had appeared, so that a branch can keep it.
-    pub(super) features: BTreeMap<u64, u64>,
-    /// The same for those properties.
+    /// Digests of the properties that must sometimes hold, each with a time by which it had, so that a branch can keep it.
     pub(super) goals: BTreeMap<u64, u64>,
 }
 
@@ -125,11 +118,6 @@ impl JudgedOutput {
 
     /// Records what a line has reached.
     fn count(&mut self, properties: &OutputProperties, line: &Line) {
-        // Protocol events have their own features, which do not depend on their values.
-        if self.features.len() < TEMPLATES_MAX && !has_event(&line.text) {
-            let start = &line.text[..line.text.floor_char_boundary(TEMPLATE_LENGTH)];
-            note(&mut self.features, &template(start), line);
-        }
         for (name, _) in properties
             .sometimes
             .iter()
@@ -145,9 +133,9 @@ impl JudgedOutput {
     }
 }
 
-fn note(reached: &mut BTreeMap<u64, u64>, feature: &str, line: &Line) {
+fn note(reached: &mut BTreeMap<u64, u64>, goal: &str, line: &Line) {
     reached
-        .entry(Digest::default().then(feature).0)
+        .entry(Digest::default().then(goal).0)
         .or_insert(line.until_us);
 }
 
@@ -276,14 +264,7 @@ mod tests {
             "installs a snapshot up to 7",
             "installs a snapshot up to 90",
         ]);
-        assert_eq!(
-            (
-                reached.probes["snapshots"],
-                reached.features.len(),
-                reached.goals.len()
-            ),
-            (2, 1, 1)
-        );
+        assert_eq!((reached.probes["snapshots"], reached.goals.len()), (2, 1));
         assert!(reached.goals.values().eq([&200]));
     }
 }

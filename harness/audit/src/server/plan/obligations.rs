@@ -173,6 +173,14 @@ impl Plan {
         if settings.tables.bootstrap.is_some() && !matches!(self.nemesis, Selection::None) {
             all.push((Obligation::Bootstrap, Need::Reported));
         }
+        for timer in &settings.tables.faults.timers_ms {
+            all.push((
+                Obligation::Timer {
+                    duration_ms: timer.get().into(),
+                },
+                Need::Reported,
+            ));
+        }
 
         let is_user_defined = |name| settings.tables.faults.own_named(name).is_some();
         let is_named = matches!(self.nemesis, Selection::Families(_));

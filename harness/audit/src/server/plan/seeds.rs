@@ -3,27 +3,27 @@
 //! Every eighth seed, beginning with 0, is *sequential*, like a run in real time: it has a few long faults, one after
 //! another. In the others, short faults overlap, system calls trigger some of them, and threads are pre-empted.
 
-use tribunal_engine::plan::nemesis::{AllowedFaults, Capability, Family, Selection, log_uniform};
+pub use tribunal_engine::plan::ablation::Technique;
+use tribunal_engine::plan::nemesis::{
+    AllowedFaults, Capability, Family, Selection, Topology, log_uniform,
+};
 use tribunal_engine::plan::stream::Stream;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::warm;
+use tribunal_histories::NodeSet;
 use tribunal_virtual_time::nodes::{Timing, sees_call_sites};
 
 use super::Plan;
 use crate::Time;
-pub use crate::server::ablation::Technique;
 
 /// One in this many seeds is sequential.
 const SEQUENTIAL_EVERY: u64 = 8;
 
-/// The seeds 1, 4, 7 and so on test the installation. The period is odd, so that runs of every style do.
+/// The seeds 1, 4, 7 and so on test the installation. The period is odd, so that runs of every profile do.
 const INSTALLATION_EVERY: u64 = 3;
 
 /// The numbers of processors that nodes may see. With more than one, runtimes start more threads.
 const PROCESSORS: [u32; 6] = [1, 1, 1, 1, 2, 4];
-
-/// The choices for [`Timing::preemption_every`].
-const PREEMPTION_INTERVALS: [u64; 4] = [0, 16, 64, 256];
 
 /// The choices that a seed makes before its run begins.
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +39,7 @@ pub(crate) struct RunProfile {
 
 #[derive(Clone, Debug, Default)]
 pub struct SearchOptions {
-    /// True if the user has not chosen the length of a run, so that runs with overlap may be shorter.
+    /// True if the user has not chosen the length of a run, so that runs with overlap may be shorter or longer.
     pub shortens: bool,
     pub without: Vec<Technique>,
 }
@@ -64,11 +64,19 @@ impl Plan {
         let is_short = has_overlap && self.search.shortens && self.search.uses(Technique::Overlap);
         let processors = *Stream::PROCESSORS.of(seed).pick(&PROCESSORS);
 
+        // Warm runs extend themselves.
+        let timers = self.settings.tables.faults.timers();
+        let extension_us = if is_short && timers.is_reserved(seed) && !self.allows_warm_up() {
+            timers.stated_wait_us()
+        } else {
+            0
+        };
+
         RunProfile {
             has_overlap,
             can_race: has_overlap && sees_call_sites(seed),
             tests_installation: seed % INSTALLATION_EVERY == 1,
-            time_limit_us: self.options.time_limit_us >> u32::from(is_short),
+            time_limit_us: (self.options.time_limit_us >> u32::from(is_short)) + extension_us,
             processors: if varies { processors } else { 1 },
             timing: self.timing(seed, varies),
         }
@@ -97,16 +105,24 @@ impl Plan {
         }
     }
 
-    pub(super) fn allowed_faults(&self, seed: u64) -> Option<AllowedFaults> {
+    pub(crate) fn allowed_faults(&self, seed: u64) -> Option<AllowedFaults> {
         let mut families = self.nemesis.chosen(&self.capabilities(), seed).ok()?;
         families.retain(|(family, _)| !needs_recovery(family));
         let noticeable_us = self.settings.pace.fault_us.1;
+        let nodes = self.settings.exposed_nodes().max(1);
         let is_limited = self.settings.tables.faults.last_ms.is_some();
         let profile = self.profile(seed);
         profile.has_overlap.then(|| AllowedFaults {
             families,
             needs_all: !matches!(self.nemesis, Selection::All),
-            nodes: self.settings.exposed_nodes().max(1),
+            nodes,
+            topology: self.topology(),
+            down_max: self
+                .settings
+                .tables
+                .faults
+                .down_max
+                .map_or(nodes, |it| it.among(nodes)),
             members: Default::default(),
             noticeable_us,
             longest_us: if is_limited { noticeable_us } else { u64::MAX },
@@ -117,10 +133,25 @@ impl Plan {
             jump_max_us: self.jump_max_us(),
             begin_us: 0,
             end_us: profile.time_limit_us,
-            has_timed: self.search.uses(Technique::Overlap),
+            timers: self.settings.tables.faults.timers(),
+            without: self.search.without.clone(),
             has_aimed: self.search.uses(Technique::Aim),
             can_race: profile.can_race,
         })
+    }
+
+    fn topology(&self) -> Topology {
+        let tables = &self.settings.tables;
+        if self.settings.exposed_nodes() <= 1 {
+            Topology::Single
+        } else if tables.leader.is_some()
+            || tables.events.is_some()
+            || self.replica_sets(NodeSet::EMPTY).len() == 1
+        {
+            Topology::Replicas
+        } else {
+            Topology::Services
+        }
     }
 
     fn timing(&self, seed: u64, varies: bool) -> Timing {
@@ -137,13 +168,15 @@ impl Plan {
         let rare_work_us = u64::from(sync_us > 0 && varies) * warm::rare_work_us(seed);
 
         let mut draw = Stream::PREEMPTION.of(seed);
+        // The first number decides on the interval.
+        draw.next_u64();
         let preempts = varies && self.search.uses(Technique::Aim);
         Timing {
             write_us,
             sync_us,
             rare_work_us,
             preemption_every: if preempts {
-                *draw.pick(&PREEMPTION_INTERVALS)
+                warm::preemption_every(seed)
             } else {
                 0
             },

@@ -5,17 +5,17 @@ use tribunal_engine::plan::workload::large_values::WRITES;
 use tribunal_engine::run::warm::WarmOptions;
 
 use super::{Plan, RunProfile, Technique};
-use crate::world::{ValueLimit, ValueProbe, warm_start};
+use crate::world::{ValueLimit, ValueProbe, is_warm};
 
 /// The most updates in the warm-up of containers. They have no snapshots, so each run pays for it.
 const UPDATES_WITHOUT_SNAPSHOT: u64 = 100;
 
 impl Plan {
     /// Returns whether a search may choose warm runs. Test commands have phases of their own, and a required share of
-    /// successes would be met by the warm-up alone.
+    /// successes would be met by the warm-up alone. Without clients, a warm-up is only useful for long waits.
     pub(crate) fn allows_warm_up(&self) -> bool {
         self.allows_overlap()
-            && self.has_clients()
+            && (self.has_clients() || self.search.shortens)
             && self.settings.templates.is_empty()
             && self.availability.is_none()
             && self.search.uses(Technique::Overlap)
@@ -25,7 +25,7 @@ impl Plan {
     /// Returns the profile with which this process's run begins. A warm-up has the speed of a sequential run.
     pub(crate) fn initial_profile(&self, seed: u64) -> RunProfile {
         let mut profile = self.profile(seed);
-        if warm_start().is_some() {
+        if is_warm() {
             profile.timing = self.profile(0).timing;
         }
         profile
@@ -38,6 +38,10 @@ impl Plan {
         start_us: u64,
         listed: Option<usize>,
     ) -> Option<WarmOptions> {
+        if !is_warm() {
+            return None;
+        }
+
         let mut depth = Depth::of(seed);
         if !self.search.uses(Technique::Depth) {
             depth = Depth::default();
@@ -46,14 +50,13 @@ impl Plan {
         }
 
         Some(WarmOptions {
-            value_bytes_max: warm_start()?,
             faults: self.allowed_faults(seed)?,
             clients: self.client_nodes(),
             depth,
             operations_max: self.options.operations.min(listed.unwrap_or(usize::MAX)),
             start_us,
             keeps_rate: self.may_have_backlog(),
-            uses_profile: self.search.uses(Technique::Profile),
+            may_extend: self.search.shortens,
         })
     }
 

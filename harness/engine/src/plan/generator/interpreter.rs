@@ -61,7 +61,7 @@ impl Context {
     }
 
     /// Makes a call on a certain thread, if it is free.
-    pub(super) fn invoke_by(&mut self, thread: usize, call: &Call) -> Option<Next> {
+    pub(crate) fn invoke_by(&mut self, thread: usize, call: &Call) -> Option<Next> {
         self.in_flight[thread].is_none().then(|| {
             Next::Operation(Invocation {
                 thread,
@@ -131,6 +131,13 @@ impl Interpreter {
     /// Returns the number of threads.
     pub fn concurrency(&self) -> usize {
         self.context.threads.len()
+    }
+
+    /// Returns whether the operation in flight on a thread is a read.
+    pub(crate) fn is_reading(&self, thread: usize) -> bool {
+        self.context.in_flight[thread]
+            .as_ref()
+            .is_some_and(|it| it.call.is_read())
     }
 
     /// Returns whether no operation is in flight.

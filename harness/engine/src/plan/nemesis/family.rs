@@ -49,6 +49,11 @@ pub(super) enum PlanRound {
 }
 
 impl Family {
+    /// Returns its name without that of a selected variant.
+    pub(crate) fn base_name(&self) -> &'static str {
+        self.name.split_once(':').map_or(self.name, |it| it.0)
+    }
+
     /// Returns whether it cuts links.
     pub(super) fn is_cut(&self) -> bool {
         self.strikes == ["partition"]

@@ -4,7 +4,7 @@
 //! `remove member n2`. These are only requests: the runtime finds out whether they take effect.
 
 use tribunal_core::draw::Draw;
-use tribunal_histories::{NodeId, NodeSet};
+use tribunal_histories::NodeSet;
 
 use super::families::PRIMARIES;
 use super::family::{Family, Plan, PlanRound, RoundContext, Variant};
@@ -118,20 +118,16 @@ fn add_first(round: &mut RoundContext<'_>, joining: NodeSet, leaving: NodeSet) -
     round.lasting(first, MemberChange::Remove.at(leaving))
 }
 
-/// Removes a node for a while.
-pub(super) fn leave(node: NodeId, duration_us: u64, draw: &mut Draw) -> Plan {
-    exchange(NodeSet::of(node), NodeSet::of(node), duration_us, draw)
-}
-
-/// Removes the members on one side of a partition while it lasts, as an operator on the other side would.
-pub(super) fn evict(cut_off: NodeSet, members: NodeSet, duration_us: u64, draw: &mut Draw) -> Plan {
-    let side = *draw.pick(&[members.and(cut_off), members.without(cut_off)]);
-    exchange(side, side, duration_us, draw)
+/// Removes members for a while.
+pub(super) fn evict(nodes: NodeSet, duration_us: u64, draw: &mut Draw) -> Plan {
+    exchange(nodes, nodes, duration_us, draw)
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use tribunal_histories::NodeId;
 
     use super::*;
     use crate::plan::nemesis::tests::context;

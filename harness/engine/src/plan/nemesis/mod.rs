@@ -38,6 +38,7 @@ mod patience;
 mod scheduled;
 mod scheduler;
 mod selection;
+mod shape;
 mod triggers;
 
 pub use context::{NemesisContext, Progress};
@@ -64,8 +65,10 @@ pub use scheduled::{ScheduledRound, Target};
 pub use scheduler::Nemesis;
 pub(crate) use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
+pub use shape::Shape;
 pub use triggers::{
-    AllowedFaults, CallFilter, CallTrigger, Sites, StepClass, StepTriggers, SystemCall, Trigger,
+    AllowedFaults, CallFilter, CallTrigger, Sites, StepClass, StepTriggers, SystemCall, Timers,
+    Topology, Trigger,
 };
 
 #[expect(deprecated, reason = "a released path")]

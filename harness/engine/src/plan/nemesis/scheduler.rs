@@ -1,6 +1,7 @@
 //! The fault scheduler of every kind of test.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use tracing::debug;
 use tribunal_histories::{NodeId, NodeSet};
@@ -94,7 +95,7 @@ impl Nemesis {
     /// [`plan_ahead`](Self::plan_ahead).
     #[must_use]
     pub fn with_overlap(self, allowed: Option<AllowedFaults>, seed: u64) -> Self {
-        let overlapping = allowed.map(|allowed| OverlappingLanes::new(allowed, [seed; 2], 0));
+        let overlapping = allowed.map(|allowed| OverlappingLanes::new(allowed, seed, 0));
         Self {
             overlapping,
             ..self
@@ -118,13 +119,35 @@ impl Nemesis {
             lane.due_us = None;
         }
         let now_us = allowed.begin_us;
-        self.overlapping = Some(OverlappingLanes::new(allowed, [seed; 2], now_us));
+        self.overlapping = Some(OverlappingLanes::new(allowed, seed, now_us));
     }
 
     pub(crate) fn end_overlap_at(&mut self, end_us: u64) {
         if let Some(lanes) = &mut self.overlapping {
             lanes.end_at(end_us);
         }
+    }
+
+    /// Makes later overlapping faults follow the timers that the programs have set.
+    #[doc(hidden)]
+    pub fn learn_timers(&mut self, seen_us: &[u64]) {
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.learn_timers(seen_us);
+        }
+    }
+
+    /// Returns the periods by which long faults and waits have extended the run since the last call.
+    pub(crate) fn take_extensions(&mut self) -> Vec<Range<u64>> {
+        self.overlapping
+            .as_mut()
+            .map_or_else(Vec::new, OverlappingLanes::take_extensions)
+    }
+
+    /// Returns whether the overlapping faults leave all nodes but one alone.
+    pub(crate) fn has_one_target(&self) -> bool {
+        self.overlapping
+            .as_ref()
+            .is_some_and(OverlappingLanes::has_one_target)
     }
 
     /// Lets new overlapping faults wait, or go on.
@@ -135,9 +158,9 @@ impl Nemesis {
     }
 
     /// Records that an operation has succeeded. Overlapping faults leave a cluster time for that.
-    pub(crate) fn note_success(&mut self, now_us: u64) {
+    pub(crate) fn note_success(&mut self, now_us: u64, is_update: bool) {
         if let Some(lanes) = &mut self.overlapping {
-            lanes.note_success(now_us);
+            lanes.note_success(now_us, is_update);
         }
     }
 
@@ -177,6 +200,17 @@ impl Nemesis {
             return Vec::new();
         };
 
+        for postponement in lanes.prolong(context.time_us) {
+            let plan = self.pending.plan.make_contiguous();
+            for (at_us, _) in plan
+                .iter_mut()
+                .filter(|it| postponement.faults.contains(it))
+            {
+                *at_us += postponement.by_us;
+            }
+            plan.sort_by_key(|it| it.0);
+        }
+
         lanes.follow(self.members);
         let triggers = lanes.triggers(context.time_us);
         for round in lanes.timed_rounds(context) {
@@ -193,16 +227,18 @@ impl Nemesis {
 
     /// Schedules the round of a trigger. Returns its first fault with its time, unless it has none.
     pub fn fire(&mut self, trigger: Trigger, context: &NemesisContext) -> Option<(u64, Fault)> {
-        let round = match trigger {
-            Trigger::Step(node) => self.step_triggers.as_mut()?.plan(node, context),
+        let rounds = match trigger {
+            Trigger::Step(node) => vec![self.step_triggers.as_mut()?.plan(node, context)],
             Trigger::Call(call) => self.overlapping.as_mut()?.fire(&call, context),
         };
 
-        let first = round.first().cloned();
+        let first = rounds.first()?.first().cloned();
         if let Some((due_us, fault)) = &first {
             debug!(target: NEMESIS, at_us = context.time_us, due_us, "triggered: {fault}");
         }
-        self.add_round(round);
+        for round in rounds {
+            self.add_round(round);
+        }
         first
     }
 

@@ -3,19 +3,30 @@
 //! Generators are pure values. So to get an update instead of a read, a copy of the generator is asked again with other
 //! random numbers. That needs no knowledge of the workload, and never yields an operation that it could not have made.
 
+use std::ops::Range;
+
 use tribunal_histories::{Kind, NodeId};
 
+use super::read_back::ReadBack;
 use crate::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 use crate::plan::workload::large_values;
 
 /// The most operations that are drawn to find a suitable one.
 const DRAWS_MAX: u64 = 16;
 
+/// The factor by which the rate falls while all operations fail.
+const REFUSED_SLOW_DOWN: u64 = 3;
+
+/// The number of operations in an extension of the run.
+const OPERATIONS_PER_EXTENSION: u64 = 16;
+
 /// The operations that a client may begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClientRole {
     Any,
     Read,
+    /// Only reads of what other nodes have acknowledged.
+    ReadBack,
     Update,
     /// None before this time, and then a read at once.
     ReadAt(u64),
@@ -43,12 +54,18 @@ pub(super) struct Load {
     due_us: u64,
     /// True if no operation was possible at that time.
     is_overdue: bool,
+    /// The number of operations in a row that have not succeeded.
+    failures: usize,
     /// The share of operations that must be updates, per million.
     updates_ppm: u32,
     /// True if each operation in flight doubles the gap, so that some client is still free when an outage ends.
     pub(super) backs_off: bool,
     /// The times after which a value is made large, each with its size.
     pub(super) large_values: Vec<(u64, u64)>,
+    pub(super) read_back: ReadBack,
+    read_back_us: Option<u64>,
+    /// The periods of long faults and waits, which have few operations.
+    pub(super) extensions: Vec<Range<u64>>,
     /// Makes the operations of runs with the same warm-up differ.
     pub(super) salt: u64,
     pub(super) end_us: u64,
@@ -57,10 +74,6 @@ pub(super) struct Load {
     pub(super) begun: u64,
     pub(super) reads: u64,
     pub(super) updates: u64,
-}
-
-fn is_read(call: &Call) -> bool {
-    ["read", "local-read", "poll"].contains(&call.function)
 }
 
 impl Load {
@@ -79,9 +92,13 @@ impl Load {
             gap_us,
             due_us: 0,
             is_overdue: false,
+            failures: 0,
             updates_ppm: 0,
             backs_off: false,
             large_values: Vec::new(),
+            read_back: ReadBack::default(),
+            read_back_us: None,
+            extensions: Vec::new(),
             salt: 0,
             end_us: u64::MAX,
             is_over: false,
@@ -107,6 +124,12 @@ impl Load {
         }
     }
 
+    pub(super) fn rest_all(&mut self) {
+        for client in &mut self.clients {
+            client.role = ClientRole::Rest;
+        }
+    }
+
     pub(super) fn next(&mut self, context: &mut Context) -> Next {
         let now_us = context.time_us;
         self.is_over |= now_us >= self.end_us;
@@ -115,12 +138,21 @@ impl Load {
         }
 
         context.draw = context.draw.fork(self.salt ^ now_us);
-        if let Some(invocation) = self.timed_read(context) {
-            return Next::Operation(invocation);
+        if let Some(next) = self
+            .timed_read(context)
+            .or_else(|| self.due_read_back(context))
+        {
+            return next;
         }
-        if self.is_overdue {
+        if self.is_overdue || self.clients.is_empty() {
             // Operations begin only at a timer, so that a script can repeat them exactly.
-            let is_ready = |it: &Client| it.began_us.is_none() && it.role != ClientRole::Rest;
+            let is_ready = |it: &Client| {
+                it.began_us.is_none()
+                    && matches!(
+                        it.role,
+                        ClientRole::Any | ClientRole::Read | ClientRole::Update
+                    )
+            };
             self.is_overdue = !self.clients.iter().any(is_ready);
             self.due_us = now_us + u64::from(!self.is_overdue);
         } else if now_us >= self.due_us {
@@ -131,8 +163,13 @@ impl Load {
                 .count();
             let gap_us = if self.backs_off {
                 self.gap_us << (2 * in_flight).min(8)
+            } else if let Some(period) = self.extensions.iter().find(|it| it.contains(&now_us)) {
+                let slow_us = (period.end - period.start) / OPERATIONS_PER_EXTENSION;
+                slow_us.min(period.end - now_us).max(self.gap_us)
             } else {
-                context.draw.between(0, 2 * self.gap_us)
+                let is_refused = self.failures > self.clients.len();
+                let slow_down = if is_refused { REFUSED_SLOW_DOWN } else { 1 };
+                context.draw.between(0, 2 * slow_down * self.gap_us)
             };
 
             if let Some(mut invocation) = self.paced_operation(context, in_flight) {
@@ -148,35 +185,58 @@ impl Load {
             ClientRole::ReadAt(at_us) => Some(at_us),
             _ => None,
         });
-        let times = reads.chain([self.due_us, self.end_us]);
+        let times = reads
+            .chain([self.due_us, self.end_us])
+            .chain(self.read_back_us);
         Next::Pending {
             until_us: times.filter(|at_us| *at_us > now_us).min(),
         }
     }
 
     /// Returns a read for a client whose time has come.
-    fn timed_read(&mut self, context: &mut Context) -> Option<Invocation> {
+    fn timed_read(&mut self, context: &mut Context) -> Option<Next> {
         let thread = self.clients.iter().position(|client| {
             matches!(client.role, ClientRole::ReadAt(at_us) if at_us <= context.time_us)
                 && client.began_us.is_none()
         })?;
         self.clients[thread].role = ClientRole::Read;
-        self.draw(context, |_, it| it.thread == thread && is_read(&it.call))
+        match self.read_back.take(self.clients[thread].node) {
+            Some(read) => context.invoke_by(thread, &read),
+            None => self
+                .draw(context, |_, it| it.thread == thread && it.call.is_read())
+                .map(Next::Operation),
+        }
+    }
+
+    /// Returns a read that waits for the node of a free client. Like all operations, it begins at a timer.
+    fn due_read_back(&mut self, context: &mut Context) -> Option<Next> {
+        let due_us = self.read_back_us.take().unwrap_or(context.time_us + 1);
+        let thread = self.clients.iter().position(|it| {
+            let can_read = matches!(it.role, ClientRole::Read | ClientRole::ReadBack)
+                || it.role == ClientRole::Any && !it.has_failed;
+            can_read && it.began_us.is_none() && self.read_back.is_pending(it.node)
+        })?;
+        if context.time_us < due_us {
+            self.read_back_us = Some(due_us);
+            return None;
+        }
+
+        context.invoke_by(thread, &self.read_back.take(self.clients[thread].node)?)
     }
 
     fn paced_operation(&mut self, context: &mut Context, in_flight: usize) -> Option<Invocation> {
         let has_reads = self.reads > 0;
         let is_allowed = move |role: ClientRole, invocation: &Invocation| match role {
             ClientRole::Any => true,
-            ClientRole::Read => !has_reads || is_read(&invocation.call),
-            ClientRole::Update => !is_read(&invocation.call),
-            ClientRole::ReadAt(_) | ClientRole::Rest => false,
+            ClientRole::Read => !has_reads || invocation.call.is_read(),
+            ClientRole::Update => !invocation.call.is_read(),
+            ClientRole::ReadAt(_) | ClientRole::ReadBack | ClientRole::Rest => false,
         };
 
         if context.draw.chance(self.updates_ppm) {
             // Concurrent compare-and-sets mostly fail.
             let update = self.draw(context, |role, it| {
-                is_allowed(role, it) && !is_read(&it.call) && it.call.function != "cas"
+                is_allowed(role, it) && !it.call.is_read() && it.call.function != "cas"
             });
             // Otherwise the workload has no update to offer, and waiting would not change that.
             if update.is_some() || in_flight > 0 {
@@ -230,14 +290,22 @@ impl Load {
         let began_us = client.began_us.take();
         client.has_failed = event.kind != Kind::Ok;
         if client.has_failed {
+            self.failures += 1;
             return;
         }
+
+        self.failures = 0;
         client.served_us = began_us;
-        if is_read(&event.invocation.call) {
+        if event.invocation.call.is_read() {
             self.reads += 1;
+            self.read_back.note_read(&event.invocation.call);
         } else {
             client.updated_us = began_us;
             self.updates += 1;
+            let nodes = self.clients.iter().map(|it| it.node).collect();
+            let mut draw = context.draw.fork(self.updates);
+            self.read_back
+                .note_update(&event.invocation.call.key, nodes, &mut draw);
         }
     }
 }

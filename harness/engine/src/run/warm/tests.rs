@@ -14,6 +14,25 @@ const DEPTH: Depth = Depth {
     has_lag: true,
 };
 
+struct Model {
+    updates: u64,
+    now_us: u64,
+}
+
+impl Sensors for Model {
+    fn file_changes(&self) -> Vec<u64> {
+        vec![self.updates / 120; 3]
+    }
+
+    fn waits(&self) -> u64 {
+        self.now_us / 10_000
+    }
+
+    fn date_us(&self) -> u64 {
+        self.now_us
+    }
+}
+
 /// Warms up a model of three nodes. It is led by n2, elects a leader in 700 ms, restarts a node in 200 ms, and takes a
 /// snapshot after every 120 updates. Returns the measurements and the faults.
 fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
@@ -26,10 +45,9 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
         clients: (0..6).map(|it| NodeId(it % 3)).collect(),
         depth: DEPTH,
         operations_max,
-        value_bytes_max: 0,
         start_us: 0,
         keeps_rate: false,
-        uses_profile: true,
+        may_extend: true,
     };
     let operations = (Entry::find("append").unwrap().operations)(&workload::Options::default());
     let mut run = WarmRun::new(options, operations);
@@ -69,7 +87,7 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
             let kind = if is_ok { Kind::Ok } else { Kind::Fail };
             clients.complete(now_us, it.thread, kind, &Value::Nil);
         }
-        if let Some(profile) = run.warm_up(&mut nemesis, &context, &mut || vec![updates / 120; 3]) {
+        if let Some(profile) = run.warm_up(&mut nemesis, &context, &Model { updates, now_us }) {
             return (profile, faults);
         }
     }
@@ -82,6 +100,7 @@ fn a_warm_up_measures_a_cluster_whose_leader_is_unknown() {
     assert!((700_000..750_000).contains(&profile.failover_us.unwrap()));
     assert!((200_000..500_000).contains(&profile.recovery_us.unwrap()));
     assert_eq!(profile.rare_work_every, Some(120));
+    assert!((98..=102).contains(&profile.idle_waits_per_s));
     assert!(profile.updates > DEPTH.updates + 120 && profile.updates % 120 > 90);
     assert!(faults.last().unwrap().starts_with("kill n3"), "{faults:?}");
 }

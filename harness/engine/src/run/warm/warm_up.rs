@@ -6,9 +6,10 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::load::Load;
 use super::rare_work::{RareWork, SAMPLE_EVERY};
-use super::{FAILOVER_MIN_US, WarmOptions};
+use super::{FAILOVER_MIN_US, Sensors, WarmOptions, affordable_us};
+use crate::plan::ablation::Technique;
 use crate::plan::nemesis::{
-    DiskLoss, Fault, Grudge, MEMBERSHIP, MemberChange, Members, Nemesis, NemesisContext,
+    DiskLoss, Fault, Grudge, MEMBERSHIP, MemberChange, Members, Nemesis, NemesisContext, Topology,
 };
 use crate::run::feedback::Profile;
 
@@ -22,11 +23,21 @@ const STAGE_MAX_US: u64 = 5_000_000;
 /// The most nodes that are suspected to lead, if the leader is unknown.
 const SUSPECTS_MAX: usize = 5;
 
+/// The number of times that a known leader is taken away. Election timeouts are random, and the longest counts.
+const FAILOVER_SAMPLES: usize = 2;
+
 /// The updates that a follower misses if no rare work was seen.
 const LAG_UPDATES: u64 = 200;
 
 /// The updates that are left until the next rare work when the warm-up ends.
 const UPDATES_LEFT: u64 = 3 * SAMPLE_EVERY;
+
+/// The time for which the cost of waiting is measured.
+const IDLE_US: u64 = 500_000;
+
+/// The time from the end of a warm-up to the next full minute, if it waits for that.
+const BEFORE_MINUTE_US: u64 = 1_500_000;
+const MINUTE_US: u64 = 60_000_000;
 
 /// The delay of a fault. With it, the runtime waits for a whole microsecond, as it does when it follows a script.
 const DELAY_US: u64 = 100;
@@ -41,11 +52,15 @@ enum Stage {
     Recover,
     /// Removes a follower, or adds a spare, so that later snapshots have other members than the first.
     Change(MemberChange),
+    /// Makes no operations, and counts the waits of the nodes.
+    Idle,
     Fill,
     /// Goes on filling while a follower is away.
     Lag,
     /// Goes on until shortly before the next rare work.
     Approach,
+    /// Waits until shortly before a full minute, at which scheduled jobs run.
+    AwaitMinute,
 }
 
 pub(super) struct WarmUp {
@@ -68,6 +83,8 @@ struct Current {
     remedy: Option<Fault>,
     /// The number of successful updates at which it ends.
     updates: u64,
+    /// The waits of the nodes before it.
+    waits: u64,
 }
 
 impl WarmUp {
@@ -82,14 +99,24 @@ impl WarmUp {
             let changes = [MemberChange::Remove, MemberChange::Add];
             stages.extend(changes.map(Stage::Change).into_iter().chain([Stage::Serve]));
         }
-        stages.extend([Stage::Fill, Stage::Lag, Stage::Approach]);
+        stages.extend([
+            Stage::Idle,
+            Stage::Fill,
+            Stage::Lag,
+            Stage::Approach,
+            Stage::AwaitMinute,
+        ]);
+        if options.clients.is_empty() {
+            // The first wait lets the nodes finish their start.
+            stages = [Stage::Idle, Stage::Idle, Stage::AwaitMinute].into();
+        }
+
         Self {
             stages,
             current: None,
             rare_work: RareWork::default(),
             profile: Profile {
                 start_us: options.start_us,
-                value_bytes_max: options.value_bytes_max,
                 ..Profile::default()
             },
             end_of_lag: None,
@@ -103,18 +130,26 @@ impl WarmUp {
         load: &mut Load,
         nemesis: &mut Nemesis,
         context: &NemesisContext,
-        file_changes: &mut dyn FnMut() -> Vec<u64>,
+        sensors: &dyn Sensors,
     ) -> Option<Profile> {
         // Half of a finite workload is left for the faults.
         let is_exhausted = load.begun >= self.options.operations_max as u64 / 2;
         if let Some(current) = self.current.take() {
             if current.updates > 0 && load.updates >= self.rare_work.sampled + SAMPLE_EVERY {
-                self.rare_work.sample(load.updates, &file_changes());
+                self.rare_work.sample(load.updates, &sensors.file_changes());
             }
             let is_late = is_exhausted || context.time_us >= current.deadline_us;
             if !self.measure(&current, load, nemesis.members, context) && !is_late {
                 self.current = Some(current);
                 return None;
+            }
+            if matches!(current.stage, Stage::Idle | Stage::AwaitMinute) {
+                let idle_us = context
+                    .time_us
+                    .saturating_sub(current.began_us)
+                    .max(IDLE_US);
+                self.profile.idle_waits_per_s =
+                    sensors.waits().saturating_sub(current.waits) * 1_000_000 / idle_us;
             }
             nemesis.add_round(Vec::from_iter(
                 current.remedy.map(|it| (context.time_us + DELAY_US, it)),
@@ -122,16 +157,13 @@ impl WarmUp {
         }
 
         while let Some(stage) = self.stages.pop_front().filter(|_| !is_exhausted) {
-            self.current = self.begin(stage, load, nemesis, context);
+            self.current = self.begin(stage, load, nemesis, context, sensors);
             if self.current.is_some() {
                 return None;
             }
         }
 
-        self.options
-            .clients
-            .iter()
-            .for_each(|node| load.rest(*node));
+        load.rest_all();
         self.profile.rare_work_every = self.rare_work.period();
         self.profile.updates = load.updates;
         self.profile.operations = load.begun;
@@ -145,6 +177,7 @@ impl WarmUp {
         load: &mut Load,
         nemesis: &mut Nemesis,
         context: &NemesisContext,
+        sensors: &dyn Sensors,
     ) -> Option<Current> {
         let (faults, depth) = (&self.options.faults, self.options.depth);
         let (began_us, gap_us) = (context.time_us + DELAY_US, faults.operation_us);
@@ -154,14 +187,12 @@ impl WarmUp {
         match stage {
             Stage::Serve => load.set_pace(gap_us, 0),
             Stage::FailOver(suspect) => {
-                let leader = context.leaders.first();
-                let is_known = self.profile.failover_us >= Some(FAILOVER_MIN_US);
-                if is_known || leader.is_some() && suspect.index() > 0 {
+                let Some(leader) = self.leader_to_take_away(suspect, context) else {
                     self.stages.pop_front();
                     return None;
-                }
+                };
 
-                victim = leader.copied().unwrap_or(suspect);
+                victim = leader;
                 let (fault, end) = self.outage(victim, &["partition", "pause", "kill"])?;
                 nemesis.add_round(vec![(began_us, fault)]);
                 (remedy, limit_us) = (Some(end), faults.longest_us.min(faults.end_us));
@@ -180,6 +211,10 @@ impl WarmUp {
                 }
                 nemesis.add_round(vec![(began_us, change.at(NodeSet::of(victim)))]);
                 limit_us *= 2;
+            }
+            Stage::Idle | Stage::AwaitMinute => {
+                limit_us = self.idle_us(stage, sensors)?;
+                load.rest_all();
             }
             Stage::Fill => {
                 let speed_up = if self.options.keeps_rate {
@@ -216,12 +251,45 @@ impl WarmUp {
             victim,
             remedy,
             updates,
+            waits: sensors.waits(),
         })
+    }
+
+    /// Returns the leader or the suspect, unless the failover has been measured.
+    fn leader_to_take_away(&self, suspect: NodeId, context: &NemesisContext) -> Option<NodeId> {
+        let has_failed_over = self.profile.failover_us >= Some(FAILOVER_MIN_US);
+        let samples = if has_failed_over { FAILOVER_SAMPLES } else { 1 };
+        match context.leaders.first() {
+            Some(leader) => (suspect.index() < samples).then_some(*leader),
+            None => (!has_failed_over).then_some(suspect),
+        }
+    }
+
+    /// Returns the length of a stage without operations, if it applies. Only a system with background work waits for
+    /// the full minute.
+    fn idle_us(&self, stage: Stage, sensors: &dyn Sensors) -> Option<u64> {
+        let options = &self.options;
+        if !options.may_extend || !options.faults.uses(Technique::Timers) {
+            return None;
+        }
+        if stage == Stage::Idle {
+            return Some(IDLE_US);
+        }
+
+        let wait_us = MINUTE_US - (sensors.date_us() + BEFORE_MINUTE_US) % MINUTE_US;
+        let has_background_work = options.keeps_rate || options.clients.is_empty();
+        (has_background_work
+            && self.end_of_lag.is_none()
+            && wait_us <= 4 * affordable_us(&self.profile))
+        .then_some(wait_us)
     }
 
     /// Returns whether a cluster of this many members should go on while one of them is away.
     fn can_lag(&self, members: usize) -> bool {
-        self.options.depth.has_lag && members >= 3 && self.profile.failover_us.is_some()
+        self.options.depth.has_lag
+            && self.options.faults.topology == Topology::Replicas
+            && members >= 3
+            && self.profile.failover_us.is_some()
     }
 
     /// Returns whether a stage has reached its goal, and records how long that took.
@@ -259,6 +327,7 @@ impl WarmUp {
             Stage::Change(_) => {
                 context.time_us > current.began_us + DELAY_US && !members.is_changing
             }
+            Stage::Idle | Stage::AwaitMinute => false,
             Stage::Fill | Stage::Lag | Stage::Approach => load.updates >= current.updates,
         }
     }

@@ -1,6 +1,6 @@
 //! Chooses the runs of a search whose runs can branch.
 //!
-//! For example, only seed 5 has logged `installs a snapshot`, at 2.1 s, whereas 40 runs have logged `starts`. So the
+//! For example, only seed 5 has sent `install_snapshot`, at 2.1 s, whereas 40 runs have sent `request_vote`. So the
 //! next run is likely to be a [branch](crate::plan::lineage::Lineage) of seed 5 at that moment. The more runs reach a feature, the
 //! less often it is chosen (after Go-Explore: Ecoffet and others, Nature 2021).
 //!
@@ -18,9 +18,12 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::Digest;
 
 use super::mutator::Choice;
-use crate::plan::lineage::{DEPTHS, Lineage, MOMENT_US, ROOTS, VARIATIONS, WARM_UPS};
+use crate::plan::lineage::{
+    DEPTHS, Lineage, MOMENT_US, ROOTS, SEEDS_PER_BLOCK, VARIATIONS, WARM_UPS,
+};
 use crate::plan::recipe::Recipe;
 use crate::plan::stream::Stream;
+use crate::run::fault_coverage::FaultCoverage;
 use crate::run::feedback::{Feedback, Profile};
 use crate::stored::Version;
 use crate::util::log::GUIDE;
@@ -35,9 +38,16 @@ const EARLY_RUNS: u64 = 200;
 
 /// If there are warm runs, one in this many starts with empty disks.
 const COLD_EVERY: u64 = 16;
+const SELF_DRIVEN_COLD_EVERY: u64 = 4;
+
+/// The most warm-ups in a row that are replaced because their first run has failed. After these, all runs probably fail.
+const REPLACEMENTS_MAX: usize = 4;
 
 /// The fewest and the most runs of a batch. Between these, a batch is half as long as the search before it.
-const BATCH: (u64, u64) = (48, 512);
+const BATCH: (u64, u64) = (40, 512);
+
+/// The runs of the first batch, whose warm-up is shallow.
+const FIRST_BATCH: u64 = 12;
 
 /// The share of runs that continue from a goal, per million, if at most half of all new seeds reach it.
 const GOALS_PPM: u32 = 600_000;
@@ -123,6 +133,7 @@ pub struct Searched {
     pub warm_runs: u64,
     /// The operations of warm-ups that these have shared with an earlier run.
     pub shared_operations: u64,
+    pub faults: FaultCoverage,
 }
 
 impl Searched {
@@ -161,6 +172,10 @@ pub(super) struct Brancher {
     fresh: u64,
     batches: usize,
     continuations: u64,
+    /// The number of batches in a row whose first run has failed.
+    failed_batches: usize,
+    /// True if warm-ups have no operations. Such nodes may do all their work soon after they start.
+    is_self_driven: bool,
     draw: Draw,
 }
 
@@ -168,6 +183,8 @@ impl Brancher {
     pub(super) fn new(corpus: Corpus, seeds: Range<u64>, can_warm: Vec<bool>) -> Self {
         Self {
             draw: Stream::BRANCHES.of(seeds.start),
+            // Each search has its own block of continuations, in case two draw the same warm-up.
+            continuations: seeds.start.wrapping_mul(SEEDS_PER_BLOCK),
             searched: Searched {
                 corpus,
                 ..Searched::default()
@@ -179,7 +196,8 @@ impl Brancher {
             chosen: 0,
             fresh: 0,
             batches: 0,
-            continuations: 0,
+            failed_batches: 0,
+            is_self_driven: false,
         }
     }
 
@@ -194,10 +212,12 @@ impl Brancher {
         }
 
         // A search over a range is meant to get through it.
-        let every = if self.seeds.end == u64::MAX {
-            COLD_EVERY
-        } else {
+        let every = if self.seeds.end < u64::MAX {
             2
+        } else if self.is_self_driven {
+            SELF_DRIVEN_COLD_EVERY
+        } else {
+            COLD_EVERY
         };
         let is_cold = self.chosen < self.plans as u64
             || !self.warm_plans.is_empty() && self.chosen.is_multiple_of(every);
@@ -225,10 +245,7 @@ impl Brancher {
         let Some(batch) = self.batch else {
             return Some(self.new_seed());
         };
-        let lineage = Lineage::warm(
-            batch.warm_up,
-            self.seeds.start.wrapping_add(self.continuations),
-        );
+        let lineage = Lineage::warm(batch.warm_up, self.continuations);
         self.continuations += 1;
         debug!(target: GUIDE, seed = lineage.seed(), warm_up = batch.warm_up, "continue a warm-up");
         Some((batch.plan, Recipe(lineage.seed())))
@@ -242,10 +259,15 @@ impl Brancher {
 
         let (plans, depths) = (self.warm_plans.len(), DEPTHS.len() as u64);
         let depth = (self.batches / plans) as u64 % depths;
+        let runs = if self.batches < plans {
+            FIRST_BATCH
+        } else {
+            (self.chosen / 2).clamp(BATCH.0, BATCH.1)
+        };
         self.batch = Some(Batch {
             plan: self.warm_plans[self.batches % plans],
             warm_up: self.draw.below(WARM_UPS / depths) * depths + depth,
-            end: self.chosen + (self.chosen / 2).clamp(BATCH.0, BATCH.1),
+            end: self.chosen + runs,
             has_begun: false,
         });
         self.batches += 1;
@@ -257,10 +279,16 @@ impl Brancher {
         batch.is_some_and(|it| !std::mem::replace(&mut it.has_begun, true))
     }
 
-    /// Ends the batch of a run that has ended during its warm-up, as all others of the batch would.
-    pub(super) fn check_warm_up(&mut self, (plan, Recipe(seed)): Choice, feedback: &Feedback) {
-        if feedback.warm_up.is_none() {
-            self.batch.take_if(|batch| batch.has(plan, seed));
+    /// Ends a batch after its first run if that has failed or has ended during the warm-up, as all others might.
+    pub(super) fn check_warm_up(&mut self, feedback: &Feedback) {
+        self.failed_batches = if feedback.has_failed {
+            self.failed_batches + 1
+        } else {
+            0
+        };
+        self.is_self_driven = feedback.warm_up.is_some_and(|it| it.1.operations == 0);
+        if feedback.warm_up.is_none() || (1..=REPLACEMENTS_MAX).contains(&self.failed_batches) {
+            self.batch = None;
         }
     }
 
@@ -330,7 +358,6 @@ impl Brancher {
     /// Learns what a run has reached.
     pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, feedback: Feedback) {
         let lineage = Lineage::of(seed);
-        self.check_warm_up((plan, Recipe(seed)), &feedback);
         self.learn_warm_up(&lineage, &feedback);
 
         let Searched {
@@ -338,6 +365,7 @@ impl Brancher {
             branches,
             aimed,
             news,
+            faults,
             ..
         } = &mut self.searched;
         corpus.runs += 1;
@@ -345,6 +373,7 @@ impl Brancher {
         corpus.roots += u64::from(is_root);
         *branches += u64::from(!is_root);
         aimed.extend(feedback.triggers);
+        faults.merge(feedback.faults);
 
         let origin_us = feedback.warm_up.map_or(0, |it| it.0);
         let place = |at_us: u64| {
@@ -374,7 +403,12 @@ impl Brancher {
 
         let searched = &mut self.searched;
         searched.warm_runs += 1;
-        if searched.profiles.contains(&(number, profile)) {
+        if let Some((_, known)) = searched
+            .profiles
+            .iter_mut()
+            .find(|it| (it.0, it.1.operations) == (number, profile.operations))
+        {
+            known.value_bytes_max = known.value_bytes_max.max(profile.value_bytes_max);
             searched.shared_operations += profile.operations;
         } else {
             searched.profiles.push((number, profile));
@@ -458,8 +492,29 @@ mod tests {
         let mut warm_ups: Vec<_> = lineages.iter().filter_map(Lineage::warm_up).collect();
         assert_eq!(warm_ups.len(), 56);
         warm_ups.dedup();
-        assert_eq!(warm_ups.len(), 2);
+        assert_eq!(warm_ups.len(), 3);
         assert!(lineages.iter().any(|it| it.branches().len() > 1));
+    }
+
+    #[test]
+    fn a_warm_up_whose_first_run_fails_is_replaced() {
+        let warm_ups = |failures: usize| {
+            let mut brancher = Brancher::new(Corpus::default(), 0..u64::MAX, vec![true]);
+            let mut count = 0;
+            for _ in 0..FIRST_BATCH {
+                let choice = brancher.choose().unwrap();
+                if brancher.opens_batch(choice) {
+                    count += 1;
+                    brancher.check_warm_up(&Feedback {
+                        has_failed: count <= failures,
+                        warm_up: Some((0, Profile::default())),
+                        ..Feedback::default()
+                    });
+                }
+            }
+            count
+        };
+        assert_eq!([0, 1, 99].map(warm_ups), [1, 2, REPLACEMENTS_MAX + 1]);
     }
 
     #[test]

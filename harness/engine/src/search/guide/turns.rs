@@ -2,7 +2,7 @@
 //!
 //! Runs end in any order, but the strategy hears of them in the order in which they began, and always equally late. For
 //! example, run 200 is chosen when it has heard of the runs up to 135 and of no later one, even if run 190 has ended.
-//! If run 135 has not, the thread waits. Threads also wait for the first run after a new warm-up: if that ends during the
+//! If run 135 has not, the thread waits. Threads also wait for the first run after a new warm-up: if that fails during the
 //! warm-up, all others would be copies of it.
 
 use std::collections::BTreeMap;
@@ -63,10 +63,10 @@ impl State {
         if let (Some(number), Strategy::Branch(brancher)) =
             (self.trying_warm_up, &mut self.strategy)
         {
-            let Some((choice, feedback, _)) = self.unheard.get(&number) else {
+            let Some((_, feedback, _)) = self.unheard.get(&number) else {
                 return false;
             };
-            brancher.check_warm_up(*choice, feedback);
+            brancher.check_warm_up(feedback);
             self.trying_warm_up = None;
         }
 

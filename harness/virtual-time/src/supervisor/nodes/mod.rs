@@ -11,7 +11,8 @@
 //! | `outside` | notices data that no disk has |
 //! | `sight` | notices when the machine hides a change |
 //! | `points` | names the context of a call |
-//! | `traps` | decides at which calls threads are held, and remembers what was reached |
+//! | `traps` | decides at which calls threads are held |
+//! | `timers` | learns the timeouts that nodes set |
 //! | `preemption` | holds threads between two instructions |
 
 mod access;
@@ -21,6 +22,7 @@ mod outside;
 mod points;
 mod preemption;
 mod sight;
+mod timers;
 mod traps;
 
 use std::collections::BTreeSet;
@@ -42,10 +44,9 @@ use crate::World;
 use crate::calls::{Call, errno};
 use crate::draw::{Domain, KeyedRng};
 use crate::hosts::{Host, NOWHERE};
-use crate::kernel::{ObjectId, Time};
+use crate::kernel::{ObjectId, Schedule, Time};
 use crate::nodes::{
-    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, encode,
-    sees_call_sites,
+    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Timing, encode, sees_call_sites,
 };
 use crate::supervisor::log::log;
 
@@ -75,6 +76,7 @@ pub(crate) struct Nodes {
     pending_hits: Vec<(i32, Hit)>,
     shapes: Shapes,
     traps: Traps,
+    timers: timers::Timers,
     preemption: Preemption,
     /// The signals of which processes have died during the test. A host that takes no faults is not among the `nodes`.
     deaths: BTreeSet<(Host, i32)>,
@@ -130,6 +132,7 @@ impl Nodes {
             pending_hits: Vec::new(),
             shapes: Shapes::default(),
             traps: Traps::default(),
+            timers: timers::Timers::default(),
             preemption: Preemption::default(),
             deaths: BTreeSet::new(),
             logs: logs::WatchedLogs::default(),
@@ -203,6 +206,12 @@ impl Supervisor {
                 let counts = Vec::from_iter(self.nodes.nodes.iter().map(|it| it.file_changes));
                 fs::write(REPLY, encode(&counts)).map_err(errno)?;
             }
+            NodeOrder::CountWaits => {
+                fs::write(REPLY, encode(&[self.nodes.timers.waits])).map_err(errno)?
+            }
+            NodeOrder::ListTimers => {
+                fs::write(REPLY, encode(&self.nodes.timers.lengths_us())).map_err(errno)?
+            }
             NodeOrder::Arm(trap) => self.nodes.traps.arm(trap, self.kernel.now),
             NodeOrder::Calm => {
                 self.nodes.traps.disarm();
@@ -241,12 +250,6 @@ impl Supervisor {
                         .note(now, (host, 0), loss.into(), length, file);
                 }
                 fs::write(REPLY, reply).map_err(errno)?;
-            }
-            NodeOrder::Report(file) => {
-                let reached = Reached {
-                    situations: self.nodes.traps.reached(),
-                };
-                fs::write(file, reached.to_bytes()).map_err(errno)?;
             }
         }
         Ok(())
@@ -294,6 +297,22 @@ impl Supervisor {
     pub(super) fn test_time_us(&self) -> Option<u64> {
         let (began, _) = self.nodes.begun?;
         Some((self.kernel.now - began) / MICROSECOND)
+    }
+
+    /// Records the deadline of a wait or a timer, if a node has set it.
+    pub(crate) fn note_deadline(&mut self, process: i32, thread: i32, until: Time) {
+        let host = self.processes.get(&process).map_or(NOWHERE, |it| it.host);
+        if self.nodes.index_of(host).is_some() {
+            self.nodes
+                .timers
+                .note_deadline(thread, self.kernel.now, until);
+        }
+    }
+
+    /// The same for a `timerfd` or an alarm.
+    pub(crate) fn note_timer(&mut self, process: i32, schedule: Schedule) {
+        let [_, left] = self.kernel.setting_of(schedule);
+        self.note_deadline(process, process, self.kernel.now.saturating_add(left));
     }
 
     /// Keeps a thread from running. No signal ends that, as with a thread that waits for a disk.
@@ -378,6 +397,10 @@ impl Supervisor {
         let (Some(index), Some(now_us)) = (index, self.test_time_us()) else {
             return delay;
         };
+
+        if call.canonical == libc::SYS_connect {
+            self.nodes.timers.note_connect(host, self.kernel.now);
+        }
 
         let pending_hits = &mut self.nodes.pending_hits;
         let mut hits: Vec<_> = pending_hits

@@ -1,4 +1,4 @@
-//! Decides at which calls [traps](Trap) fire, and remembers which points were reached.
+//! Decides at which calls [traps](Trap) fire.
 //!
 //! For example, a node sends a heartbeat every 50 ms and renames a file every 2 s. Under [`Rule::Any`], the chance of a
 //! call is in proportion to the time since the last one at its point. So each rename is 40 times as likely to be hit as
@@ -8,14 +8,10 @@ use std::collections::BTreeMap;
 
 use super::MICROSECOND;
 use super::points::Point;
-use crate::draw::{Digest, KeyedRng};
+use crate::draw::KeyedRng;
 use crate::hosts::Host;
 use crate::kernel::{SECOND, Time};
-use crate::nodes::{Hit, OTHER, PEER, Rule, Trap};
-
-/// The order of calls is only recorded at points that a node has not reached for this long. In a steady stream of
-/// requests, all orders occur and mean nothing.
-const NOTABLE_US: u64 = 200_000;
+use crate::nodes::{Hit, PEER, Rule, Trap};
 
 /// A point that was not reached for this long does not compete for traps.
 const ACTIVE: Time = 4 * SECOND;
@@ -25,10 +21,6 @@ pub(super) struct Traps {
     armed: Vec<Armed>,
     /// The points that each host has reached.
     seen: BTreeMap<(u64, Host), Seen>,
-    /// For each host, its last point, and that of the last message to it.
-    last: Vec<(u64, u64)>,
-    /// For each situation, when it first appeared.
-    reached: BTreeMap<u64, u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,12 +43,14 @@ struct Armed {
     role: Vec<u64>,
     /// The host whose burst has begun, and the count of its calls at which the trap fires.
     burst: Option<(Host, u64)>,
+    /// The number of rare points since it was armed.
+    matches: u64,
 }
 
 impl Armed {
     /// Returns whether the trap fires at a point that was not reached for `gap_us`.
     fn fires(&mut self, at: &Seen, (gap_us, now_us): (u64, u64), draws: KeyedRng) -> bool {
-        if at.host == self.trap.spares {
+        if at.host == self.trap.spares || self.trap.only.is_some_and(|it| it != at.host) {
             return false;
         }
 
@@ -68,6 +62,14 @@ impl Armed {
                 silence_us,
                 odds,
             } => at.site & sites != 0 && gap_us >= silence_us && below(odds * (1 + at.hits)) == 0,
+            Rule::Nth {
+                sites,
+                silence_us,
+                ordinal,
+            } => {
+                self.matches += u64::from(at.site & sites != 0 && gap_us >= silence_us);
+                self.matches > ordinal
+            }
             Rule::Any { sites, mean_us } => {
                 let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
                 at.site & sites != 0 && below(mean_us * self.competing) < weight
@@ -101,7 +103,11 @@ impl Traps {
     pub(super) fn arm(&mut self, trap: Trap, now: Time) {
         let competing = match trap.rule {
             Rule::Any { sites, .. } => {
-                let competes = |seen: &&Seen| seen.site & sites != 0 && seen.last + ACTIVE > now;
+                let competes = |seen: &&Seen| {
+                    seen.site & sites != 0
+                        && seen.last + ACTIVE > now
+                        && trap.only.is_none_or(|it| it == seen.host)
+                };
                 self.seen.values().filter(competes).count() as u64
             }
             _ => 0,
@@ -120,6 +126,7 @@ impl Traps {
             competing: competing.max(1),
             role,
             burst: None,
+            matches: 0,
         });
     }
 
@@ -131,13 +138,6 @@ impl Traps {
 
     pub(super) fn disarm(&mut self) {
         self.armed.clear();
-    }
-
-    pub(super) fn reached(&self) -> Vec<(u64, u64)> {
-        self.reached
-            .iter()
-            .map(|(id, at_us)| (*id, *at_us))
-            .collect()
     }
 
     /// Records that a host has reached a point, at this time of the world and of the test. Returns the trap that fires.
@@ -165,10 +165,6 @@ impl Traps {
         } else {
             (now - before.last) / MICROSECOND
         };
-        // Only the order of disk calls and messages is recorded.
-        if point.site != OTHER {
-            self.note_order(host, point, gap_us, now_us);
-        }
 
         let fires = |armed: &mut Armed| armed.fires(&before, (gap_us, now_us), draws);
         let fired = self.armed.iter_mut().position(fires)?;
@@ -184,25 +180,6 @@ impl Traps {
             at_us: now_us,
             previous_us: now_us.saturating_sub(gap_us),
         })
-    }
-
-    /// Records a point, with the point before it and with the last message to its host.
-    fn note_order(&mut self, host: Host, point: &Point, gap_us: u64, now_us: u64) {
-        let hosts = host.max(point.peer) as usize + 1;
-        self.last.resize(self.last.len().max(hosts), (0, 0));
-        let (own, received) = self.last[host as usize];
-        if gap_us >= NOTABLE_US {
-            for cause in [0, own, !received] {
-                let mut situation = Digest(point.id);
-                situation.add(cause.rotate_left(1));
-                self.reached.entry(situation.0).or_insert(now_us);
-            }
-        }
-
-        self.last[host as usize].0 = point.id;
-        if point.site == PEER {
-            self.last[point.peer as usize].1 = point.id;
-        }
     }
 }
 
@@ -223,6 +200,7 @@ mod tests {
             number: 0,
             rule,
             spares: NOWHERE,
+            only: None,
             is_after: false,
             thread_us: 0,
             connection_us: 0,
@@ -257,6 +235,18 @@ mod tests {
         // Only the first call follows a long silence. After a short one, each call begins a burst anew.
         assert_eq!(burst(500_000, 3), [0, 1]);
         assert_eq!(burst(300_000, 3), [0, 0]);
+    }
+
+    #[test]
+    fn an_ordinal_counts_only_rare_points() {
+        assert_eq!(
+            hits(Rule::Nth {
+                sites: DISK,
+                silence_us: 300_000,
+                ordinal: 3
+            }),
+            [0, 250]
+        );
     }
 
     #[test]

@@ -34,6 +34,8 @@ pub struct CallTrigger {
     pub filter: CallFilter,
     /// A node whose calls never match.
     pub spares: Option<NodeId>,
+    /// The only node whose calls match.
+    pub only: Option<NodeId>,
     /// True if the call is reported after it was carried out, and not before.
     pub is_after: bool,
     /// The time for which the calling thread is held.
@@ -50,6 +52,12 @@ pub enum CallFilter {
         sites: Sites,
         silence_us: u64,
         odds: u64,
+    },
+    /// The first such point after `ordinal` others.
+    Nth {
+        sites: Sites,
+        silence_us: u64,
+        ordinal: u64,
     },
     /// Any point after about `mean_us`, each with the same chance.
     Any { sites: Sites, mean_us: u64 },

@@ -5,27 +5,37 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `victim` | builds the faults, for either kind of trigger |
-//! | `steps` | chooses the steps of a simulation that trigger faults |
+//! | `steps`, `victim` | choose the steps of a simulation that trigger faults, and build those faults |
 //! | `calls` | describes the system calls that trigger faults |
-//! | `call_faults`, `call_lanes` | choose these calls and their faults |
-//! | `bursts` | chains timed faults |
-//! | `allowed`, `overlap` | draw such lanes for a seed, together with timed ones |
+//! | `allowed`, `fault_types` | list the faults that a test allows |
+//! | `profiles` | has the probabilities of an audit's search |
+//! | `cases` | chooses the combination of kind, shape, target, length and trigger that has been tried least |
+//! | `case_lane`, `chase`, `lengths`, `rounds`, `outage` | turn that into a trigger and faults |
+//! | `overlap` | runs the lanes of a seed |
 
 mod allowed;
-mod bursts;
-mod call_faults;
-mod call_lanes;
 mod calls;
+mod case_lane;
+mod cases;
+mod chase;
+mod fault_types;
+mod lengths;
+mod outage;
 mod overlap;
+mod profiles;
+mod rounds;
 mod steps;
+#[cfg(test)]
+mod tests;
 mod victim;
 
 use tribunal_histories::NodeId;
 
 pub use self::allowed::AllowedFaults;
 pub use self::calls::{CallFilter, CallTrigger, Sites, SystemCall};
+pub use self::lengths::Timers;
 pub(super) use self::overlap::OverlappingLanes;
+pub use self::profiles::Topology;
 pub use self::steps::{StepClass, StepTriggers};
 
 /// An event that a [`Nemesis`](super::Nemesis) has waited for.

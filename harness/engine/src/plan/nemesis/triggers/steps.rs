@@ -167,8 +167,7 @@ impl StepTriggers {
 
         let plan = plan_fault(&mut Victim {
             node,
-            peer: None,
-            leader: None,
+
             context,
             losses: &LOSSES,
             duration_us,

@@ -1,4 +1,4 @@
-//! Builds the faults that a trigger causes. Times are in microseconds since the round began.
+//! Builds the faults that a step triggers. Times are in microseconds since the round began.
 
 use std::collections::BTreeSet;
 
@@ -19,9 +19,6 @@ pub(super) type PlanFault = fn(&mut Victim<'_>) -> Plan;
 /// The node at which a trigger has fired.
 pub(super) struct Victim<'a> {
     pub(super) node: NodeId,
-    /// The other node and the leader that faults may involve. They are drawn when needed, unless they are given.
-    pub(super) peer: Option<NodeId>,
-    pub(super) leader: Option<NodeId>,
     pub(super) context: &'a NemesisContext,
     /// The allowed kinds of power failures.
     pub(super) losses: &'a [DiskLoss],
@@ -29,23 +26,19 @@ pub(super) struct Victim<'a> {
     pub(super) rng: &'a mut Draw,
 }
 
-/// Picks a node other than this one, if there is any.
-pub(super) fn other_node(node: NodeId, nodes: usize, rng: &mut Draw) -> NodeId {
-    NodeId::from_index((node.index() + 1 + rng.index(nodes - 1)) % nodes)
-}
-
 impl Victim<'_> {
-    pub(super) fn peer(&mut self) -> NodeId {
-        self.peer
-            .unwrap_or_else(|| other_node(self.node, self.context.nodes, self.rng))
+    /// Picks another node, if there is any.
+    fn peer(&mut self) -> NodeId {
+        let nodes = self.context.nodes;
+        NodeId::from_index((self.node.index() + 1 + self.rng.index(nodes - 1)) % nodes)
     }
 
     /// Picks a leader, or another node if there is none.
     pub(super) fn leader(&mut self) -> NodeId {
-        match self.leader {
-            Some(leader) => leader,
-            None if self.context.leaders.is_empty() => self.peer(),
-            None => *self.rng.pick(&self.context.leaders),
+        if self.context.leaders.is_empty() {
+            self.peer()
+        } else {
+            *self.rng.pick(&self.context.leaders)
         }
     }
 
@@ -76,11 +69,6 @@ impl Victim<'_> {
         self.cut_off(&[self.node])
     }
 
-    pub(super) fn isolate_peer(&mut self) -> Plan {
-        let peer = self.peer();
-        self.cut_off(&[peer])
-    }
-
     pub(super) fn isolate_with_peer(&mut self) -> Plan {
         let peer = self.peer();
         self.cut_off(&[self.node, peer])
@@ -94,12 +82,6 @@ impl Victim<'_> {
     /// Drops the node's outgoing messages, but not the incoming ones.
     pub(super) fn block_outgoing(&self) -> Plan {
         self.partition(|_, from| from == self.node)
-    }
-
-    /// Drops the peer's incoming messages, but not the outgoing ones.
-    pub(super) fn block_incoming_of_peer(&mut self) -> Plan {
-        let peer = self.peer();
-        self.partition(|to, _| to == peer)
     }
 
     fn cut_off(&self, apart: &[NodeId]) -> Plan {

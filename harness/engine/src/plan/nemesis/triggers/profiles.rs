@@ -1,0 +1,332 @@
+//! The profiles of runs with overlapping faults. This table has all their probabilities.
+//!
+//! For example, the seventh warm run of a replicated system has the profile `chase`. Its main lane draws from [`TAKEOVERS`],
+//! and it has a slow network with a chance of one in three. One fault can mask another, so most profiles are narrow.
+//! (After swarm testing: Groce and others, ISSTA 2012.)
+
+use super::cases::{Length, Mix, Role, Start};
+use super::fault_types::Kind;
+use crate::plan::ablation::Technique;
+use crate::plan::nemesis::shape::Shape;
+
+pub(super) const ALWAYS: u32 = 1_000_000;
+
+/// The way in which a system's nodes relate to each other.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topology {
+    Single,
+    Replicas,
+    /// Different programs without a leader, such as a database, an API and workers.
+    Services,
+}
+
+impl Topology {
+    /// Returns the profiles that consecutive runs have in turn. Only odd seeds can race without a warm-up.
+    pub(super) fn profiles(self) -> &'static [&'static FaultProfile] {
+        match self {
+            Self::Single => &[
+                &CHAINS, &MIXED, &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE, &TIMERS, &MIXED,
+                &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE,
+            ],
+            Self::Replicas => &[
+                &CHAINS,
+                &RECOVERIES,
+                &CHAINS,
+                &RACE,
+                &MIXED,
+                &CHAINS,
+                &CHASE,
+                &RECOVERIES,
+                &CHAINS,
+                &CRASHES,
+                &CHAINS,
+                &RACE,
+                &MIXED,
+                &CHAINS,
+                &CHASE,
+                &TIMERS,
+            ],
+            Self::Services => &[
+                &TIMERS, &MIXED, &CRASHES, &TIMERS, &CHAINS, &TIMERS, &MIXED, &RACE,
+            ],
+        }
+    }
+}
+
+/// The lanes of a run, and the chances of its traits.
+#[derive(Debug)]
+pub(crate) struct FaultProfile {
+    pub(crate) name: Technique,
+    /// The mixes of each lane, and the chance that a run has it. The profile needs the first.
+    pub(super) lanes: &'static [(&'static [Mix], u32)],
+    /// True if faults of any kind are added in the last quarter, to expose damage.
+    pub(super) ends_mixed: bool,
+    /// True if new faults wait while the cluster does not serve.
+    pub(super) awaits_service: bool,
+    pub(super) half_scale_ppm: u32,
+    pub(super) slow_network_ppm: u32,
+    /// The chance of a lane with the user's own faults and changes of members.
+    pub(super) operator_ppm: u32,
+    /// The chance that only one of several services is hit. A restart of another would cure it if it got stuck.
+    pub(super) one_service_ppm: u32,
+    /// The chance that the run ends with a crash of all nodes.
+    pub(crate) last_crash_ppm: u32,
+    pub(crate) heavy_load_ppm: u32,
+    /// The chance that a healthy node is asked for an update as soon as that is acknowledged.
+    pub(crate) read_back_ppm: u32,
+}
+
+/// In a run with a lane of [`OPERATIONS`], the chance that members are removed during a partition.
+pub(super) const EVICTION_PPM: u32 = 750_000;
+/// The chance that the clock of a node jumps while it is cut off or paused.
+pub(super) const CLOCK_JUMP_PPM: u32 = 750_000;
+/// The shares of runs with only small clock jumps, and without a rolling upgrade.
+pub(super) const SMALL_JUMPS_PPM: u32 = 666_000;
+pub(super) const NO_UPGRADE_PPM: u32 = 333_000;
+
+/// Each outage is timed by the one before it.
+pub(super) const CHAINS: FaultProfile = FaultProfile {
+    name: Technique::Chains,
+    lanes: &[
+        (&[OUTAGES], ALWAYS),
+        (&[NOISE], 300_000),
+        (&[SLOW_WORK], 400_000),
+        (&[LATE_MESSAGES], 200_000),
+    ],
+    ends_mixed: false,
+    awaits_service: false,
+    half_scale_ppm: 0,
+    slow_network_ppm: 100_000,
+    operator_ppm: 600_000,
+    one_service_ppm: 500_000,
+    last_crash_ppm: 333_000,
+    heavy_load_ppm: 200_000,
+    read_back_ppm: 0,
+};
+
+/// A node crashes while it catches up, and the cluster must then rely on it.
+const RECOVERIES: FaultProfile = FaultProfile {
+    name: Technique::Recoveries,
+    lanes: &[(&[ROTATION, CRASH_IN_RECOVERY], ALWAYS)],
+    slow_network_ppm: 0,
+    operator_ppm: 250_000,
+    last_crash_ppm: 0,
+    ..CHAINS
+};
+
+/// Independent faults of all kinds overlap.
+pub(super) const MIXED: FaultProfile = FaultProfile {
+    name: Technique::Mixed,
+    lanes: &[
+        (&[AT_CALLS], ALWAYS),
+        (&[AT_CALLS], ALWAYS),
+        (&[AT_CALLS], 666_000),
+        (&[AT_TIMES], ALWAYS),
+        (&[NOISE], 500_000),
+        (&[LATE_MESSAGES], 500_000),
+    ],
+    awaits_service: true,
+    half_scale_ppm: 500_000,
+    slow_network_ppm: 333_000,
+    one_service_ppm: 0,
+    ..CHAINS
+};
+
+/// Nodes crash often, and restart quickly.
+const CRASHES: FaultProfile = FaultProfile {
+    name: Technique::Crashes,
+    lanes: &[(&[QUICK_CRASHES], ALWAYS)],
+    ends_mixed: true,
+    slow_network_ppm: 0,
+    one_service_ppm: 500_000,
+    ..MIXED
+};
+
+/// Isolation follows a role from node to node.
+const CHASE: FaultProfile = FaultProfile {
+    name: Technique::Chase,
+    lanes: &[(&[TAKEOVERS], ALWAYS)],
+    ends_mixed: true,
+    awaits_service: false,
+    ..MIXED
+};
+
+/// Threads are held and pre-empted, so that others overtake them.
+const RACE: FaultProfile = FaultProfile {
+    name: Technique::Race,
+    lanes: &[(&[HELD_THREADS], ALWAYS)],
+    slow_network_ppm: 0,
+    read_back_ppm: 400_000,
+    ..CHASE
+};
+
+/// A few outages last as long as the programs' long timers.
+pub(super) const TIMERS: FaultProfile = FaultProfile {
+    name: Technique::Timers,
+    lanes: &[(&[LONG_OUTAGES], ALWAYS)],
+    slow_network_ppm: 500_000,
+    one_service_ppm: ALWAYS,
+    last_crash_ppm: 0,
+    heavy_load_ppm: 0,
+    ..CHAINS
+};
+
+const OUTAGES: Mix = Mix {
+    kinds: &[
+        (Kind::Partition, 12),
+        (Kind::Crash, 6),
+        (Kind::Pause, 6),
+        (Kind::DiskError, 3),
+        (Kind::Noise, 1),
+    ],
+    starts: &[
+        (Start::Progress, 5),
+        (Start::Handover, 4),
+        (Start::Overlap, 1),
+        (Start::Failover, 1),
+        (Start::Recovery, 2),
+    ],
+    roles: &[(Role::Leader, 10), (Role::Follower, 2), (Role::Returned, 2)],
+    lengths: &[
+        (Length::Failover, 10),
+        (Length::Brief, 2),
+        (Length::ShortTimer, 2),
+        (Length::Long, 3),
+    ],
+    excluded: &[],
+    repeat_ppm: 100_000,
+    bare_majority_ppm: 400_000,
+    rest_percent: 200,
+};
+
+const ROTATION: Mix = Mix {
+    kinds: &[(Kind::Partition, 4), (Kind::Pause, 1), (Kind::Crash, 1)],
+    excluded: &[Shape::Several, Shape::All, Shape::Halves, Shape::Partial],
+    starts: &[(Start::Handover, 1)],
+    roles: &[(Role::Leader, 1)],
+    lengths: &[(Length::Failover, 1)],
+    repeat_ppm: 0,
+    bare_majority_ppm: 0,
+    ..OUTAGES
+};
+
+const CRASH_IN_RECOVERY: Mix = Mix {
+    kinds: &[(Kind::Crash, 1)],
+    starts: &[
+        (Start::Failover, 4),
+        (Start::Recovery, 2),
+        (Start::Handover, 1),
+    ],
+    roles: &[(Role::Returned, 4), (Role::Caller, 1)],
+    excluded: &[],
+    bare_majority_ppm: ALWAYS,
+    ..ROTATION
+};
+
+const LONG_OUTAGES: Mix = Mix {
+    kinds: &[(Kind::Crash, 3), (Kind::Partition, 2), (Kind::Pause, 1)],
+    starts: &[(Start::Progress, 3), (Start::Timer, 2)],
+    roles: &[(Role::Leader, 1), (Role::Follower, 1)],
+    lengths: &[(Length::LongTimer, 1)],
+    excluded: &[],
+    ..ROTATION
+};
+
+pub(super) const AT_TIMES: Mix = Mix {
+    starts: &[(Start::Calm, 1)],
+    roles: &[(Role::Leader, 1), (Role::Follower, 1)],
+    lengths: &[
+        (Length::Failover, 2),
+        (Length::Brief, 1),
+        (Length::ShortTimer, 1),
+        (Length::Long, 1),
+    ],
+    bare_majority_ppm: 0,
+    ..OUTAGES
+};
+
+const NOISE: Mix = Mix {
+    kinds: &[(Kind::Noise, 3), (Kind::DiskError, 1)],
+    excluded: &[Shape::All],
+    ..AT_TIMES
+};
+
+pub(super) const OPERATIONS: Mix = Mix {
+    kinds: &[(Kind::Operator, 1)],
+    starts: &[(Start::Calm, 3), (Start::RareCall, 1)],
+    ..AT_TIMES
+};
+
+const AT_CALLS: Mix = Mix {
+    kinds: &[
+        (Kind::Crash, 8),
+        (Kind::Partition, 6),
+        (Kind::HeldConnection, 3),
+        (Kind::HeldThread, 1),
+        (Kind::Pause, 1),
+        (Kind::DiskError, 1),
+    ],
+    starts: &[(Start::RareCall, 2), (Start::AnyCall, 1)],
+    roles: &[(Role::Caller, 3), (Role::Peer, 2), (Role::Leader, 1)],
+    lengths: &[
+        (Length::Instant, 2),
+        (Length::Brief, 2),
+        (Length::ShortTimer, 1),
+        (Length::Failover, 3),
+        (Length::Long, 1),
+    ],
+    repeat_ppm: 600_000,
+    ..AT_TIMES
+};
+
+/// Holds slow down rare work, so that other faults meet it.
+const SLOW_WORK: Mix = Mix {
+    kinds: &[(Kind::HeldThread, 1)],
+    starts: &[(Start::RareCall, 1)],
+    lengths: &[(Length::Brief, 3), (Length::ShortTimer, 1)],
+    ..AT_CALLS
+};
+
+/// Rare messages, such as votes, arrive after their receivers have given up.
+const LATE_MESSAGES: Mix = Mix {
+    kinds: &[(Kind::HeldConnection, 1)],
+    lengths: &[
+        (Length::ShortTimer, 2),
+        (Length::Failover, 1),
+        (Length::Long, 1),
+    ],
+    rest_percent: 50,
+    ..SLOW_WORK
+};
+
+const QUICK_CRASHES: Mix = Mix {
+    kinds: &[(Kind::Crash, 1)],
+    starts: &[(Start::AnyCall, 1)],
+    lengths: &[(Length::Instant, 3), (Length::Brief, 1)],
+    repeat_ppm: 0,
+    rest_percent: 50,
+    ..AT_CALLS
+};
+
+/// An isolated node keeps its state and its clients, so it disagrees with the others for longest.
+const TAKEOVERS: Mix = Mix {
+    kinds: &[(Kind::Partition, 1)],
+    excluded: &[
+        Shape::Outgoing,
+        Shape::Incoming,
+        Shape::Halves,
+        Shape::Partial,
+    ],
+    starts: &[(Start::Takeover, 1)],
+    roles: &[(Role::Caller, 1)],
+    lengths: &[(Length::Failover, 2), (Length::Long, 1)],
+    ..AT_CALLS
+};
+
+const HELD_THREADS: Mix = Mix {
+    kinds: &[(Kind::HeldThread, 1)],
+    starts: &[(Start::CallSite, 1)],
+    lengths: &[(Length::Operations, 1)],
+    ..AT_CALLS
+};

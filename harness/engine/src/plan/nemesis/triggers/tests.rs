@@ -1,0 +1,267 @@
+//! Tests of overlapping faults, on a model in which n3 leads and every trigger fires at once at n1.
+
+use std::collections::BTreeSet;
+
+use tribunal_histories::{NodeId, NodeSet};
+
+use super::*;
+use crate::plan::ablation::Technique;
+use crate::plan::nemesis::{
+    DiskLoss, Family, Fault, Nemesis, NemesisContext, NextFault, Selection, Shape, targets_mut,
+};
+use crate::run::fault_coverage::{FaultCoverage, longest_outage_us};
+
+const SECOND: u64 = 1_000_000;
+const SCALE_US: u64 = SECOND / 2;
+const LEADER: NodeId = NodeId(2);
+
+fn allowed(selection: &str, nodes: usize) -> AllowedFaults {
+    let families = selection.parse::<Selection>().unwrap().families();
+    let whole = |family: &'static Family| (family, family.variants.iter().collect());
+    AllowedFaults {
+        has_aimed: true,
+        time_scale_us: Some(SCALE_US),
+        ..AllowedFaults::timed(
+            families.into_iter().map(whole).collect(),
+            nodes,
+            SECOND,
+            10 * SECOND,
+        )
+    }
+}
+
+fn seeds(allowed: &AllowedFaults, profile: Technique) -> impl Iterator<Item = u64> {
+    (0..128).filter(move |it| allowed.profile(*it).name == profile)
+}
+
+fn context(nodes: usize, time_us: u64) -> NemesisContext {
+    NemesisContext {
+        time_us,
+        leaders: vec![LEADER],
+        ..crate::plan::nemesis::tests::context(nodes)
+    }
+}
+
+fn call(trigger: CallTrigger) -> SystemCall {
+    SystemCall {
+        lane: trigger.lane,
+        node: trigger.only.unwrap_or(NodeId(0)),
+        peer: None,
+        point: 0,
+        sites: Sites::DISK,
+    }
+}
+
+/// Returns the faults of a seed, with their times.
+fn run(allowed: &AllowedFaults, seed: u64) -> Vec<(u64, Fault)> {
+    let mut nemesis = Nemesis::default().with_overlap(Some(allowed.clone()), seed);
+    let mut context = context(allowed.nodes, 0);
+    let mut faults = Vec::new();
+    while context.time_us < 2 * allowed.end_us + allowed.timers.extension_us {
+        nemesis.note_success(context.time_us, true);
+        for trigger in nemesis.plan_ahead(&context) {
+            nemesis.fire(Trigger::Call(call(trigger)), &context);
+        }
+
+        while let NextFault::Inject(fault) = nemesis.next(&context) {
+            match &fault {
+                Fault::Kill { nodes, .. } => {
+                    context.up = &context.up - nodes;
+                    context.paused = &context.paused - nodes;
+                }
+                Fault::Restart { nodes } => context.up.extend(nodes),
+                Fault::Pause { nodes } => context.paused.extend(nodes),
+                Fault::Resume { nodes } => context.paused = &context.paused - nodes,
+                _ => {}
+            }
+            faults.push((context.time_us, fault));
+        }
+        context.time_us += 10_000;
+    }
+    faults
+}
+
+fn coverage(allowed: &AllowedFaults, runs: u64) -> FaultCoverage {
+    let mut coverage = FaultCoverage::default();
+    for seed in 0..runs {
+        coverage.add_run(
+            allowed,
+            Some(SCALE_US),
+            &run(allowed, seed),
+            &[(0, NodeSet::of(LEADER))],
+        );
+    }
+    coverage
+}
+
+#[test]
+fn a_search_reaches_every_class_that_it_calls_possible() {
+    for nodes in [3, 5] {
+        let allowed = allowed("partition,kill,pause,disk,full-disk,clock,packet", nodes);
+        assert!(coverage(&allowed, 1).untried().len() > 10);
+
+        let coverage = coverage(&allowed, 128);
+        assert!(coverage.untried().is_empty(), "{:?}", coverage.untried());
+    }
+}
+
+#[test]
+fn the_first_runs_have_every_shape_of_partition() {
+    let tried = coverage(&allowed("partition", 5), 3).tried;
+    let shapes = BTreeSet::from_iter(tried.iter().filter_map(|it| it.shape));
+    assert_eq!(
+        shapes,
+        [
+            Shape::One,
+            Shape::Halves,
+            Shape::Outgoing,
+            Shape::Incoming,
+            Shape::Partial
+        ]
+        .into()
+    );
+}
+
+#[test]
+fn faults_keep_to_the_limits_of_the_test() {
+    let allowed = AllowedFaults {
+        longest_us: SECOND,
+        ..allowed("kill,partition,pause", 3)
+    };
+    for seed in 0..32 {
+        let faults = run(&allowed, seed);
+        assert!(longest_outage_us(&faults) <= SECOND + 10_000, "seed {seed}");
+        assert!(
+            faults.last().unwrap().0 < allowed.end_us + 100_000,
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn each_named_family_occurs_in_each_run() {
+    let allowed = AllowedFaults {
+        needs_all: true,
+        ..allowed("kill,partition,pause,clock,packet", 3)
+    };
+    for seed in 0..32 {
+        let selection = Selection::of_faults(run(&allowed, seed).iter().map(|it| &it.1));
+        assert_eq!(
+            selection.families().len(),
+            5,
+            "seed {seed} has only {selection}"
+        );
+    }
+}
+
+#[test]
+fn only_the_selected_faults_are_injected() {
+    let faults = Vec::from_iter((0..16).flat_map(|seed| run(&allowed("disk:torn", 3), seed)));
+    let is_selected = |(_, fault): &(u64, Fault)| {
+        matches!(
+            fault,
+            Fault::Restart { .. }
+                | Fault::Kill {
+                    loss: DiskLoss::Torn,
+                    ..
+                }
+        )
+    };
+    assert!(faults.len() > 100 && faults.iter().all(is_selected));
+}
+
+#[test]
+fn outages_end_just_before_and_just_after_a_timer() {
+    let mut allowed = allowed("kill", 3);
+    allowed.timers.seen_us = vec![200 * SECOND];
+    allowed.timers.extension_us = 300 * SECOND;
+    allowed.topology = Topology::Services;
+
+    let longest = seeds(&allowed, Technique::Timers)
+        .map(|seed| longest_outage_us(&run(&allowed, seed)) / SECOND);
+    let longest = BTreeSet::from_iter(longest);
+    assert!(
+        longest.range(160..200).count() > 0 && longest.range(201..270).count() > 0,
+        "{longest:?}"
+    );
+    assert_eq!(longest.range(270..).count(), 0);
+}
+
+#[test]
+fn long_outages_hit_one_service_after_another() {
+    let allowed = AllowedFaults {
+        topology: Topology::Services,
+        ..allowed("kill", 3)
+    };
+    for (node, seed) in NodeId::all(3).zip(seeds(&allowed, Technique::Timers)) {
+        let targets = run(&allowed, seed)
+            .into_iter()
+            .flat_map(|mut it| targets_mut(&mut it.1).unwrap().clone());
+        assert_eq!(BTreeSet::from_iter(targets), [node].into());
+    }
+}
+
+#[test]
+fn a_crashed_node_restarts_in_a_bare_majority() {
+    let count = |without| {
+        let allowed = AllowedFaults {
+            without,
+            ..allowed("kill,partition", 5)
+        };
+        let faults = Vec::from_iter(
+            seeds(&allowed, Technique::Recoveries).flat_map(|seed| run(&allowed, seed)),
+        );
+        let is_bare = |pair: &&[(u64, Fault)]| {
+            let [
+                (at_us, Fault::Kill { nodes, .. }),
+                (cut_us, cut @ Fault::Partition(_)),
+            ] = pair
+            else {
+                return false;
+            };
+            let outside = cut.absent(5, NodeSet::EMPTY);
+            at_us == cut_us && outside.len() == 2 && nodes.is_disjoint(&outside)
+        };
+        faults.windows(2).filter(is_bare).count()
+    };
+    assert!(count(Vec::new()) > 50 + 10 * count(vec![Technique::BareMajority]));
+}
+
+#[test]
+fn a_chase_leaves_its_last_target_alone() {
+    let allowed = allowed("partition", 3);
+    let seed = seeds(&allowed, Technique::Chase).next().unwrap();
+    let mut lanes = OverlappingLanes::new(allowed, seed, 0);
+    let first = lanes.triggers(SECOND)[0];
+    assert_eq!(first.spares, None);
+
+    // The first fault hits the leader, whichever node has made the call.
+    lanes.fire(&call(first), &context(3, SECOND));
+    let second = lanes.triggers(SECOND + 50_000)[0];
+    assert_eq!(second.spares, Some(LEADER));
+    assert!(!matches!(second.filter, CallFilter::Any { .. }));
+}
+
+#[test]
+fn a_race_is_given_up_if_no_node_has_two_threads() {
+    let races = |sites| {
+        let allowed = AllowedFaults {
+            can_race: true,
+            ..allowed("pause", 3)
+        };
+        let seed = seeds(&allowed, Technique::Race).next().unwrap();
+        let mut lanes = OverlappingLanes::new(allowed, seed, SECOND);
+        let trigger = lanes.triggers(SECOND)[0];
+        lanes.fire(
+            &SystemCall {
+                sites,
+                ..call(trigger)
+            },
+            &context(3, SECOND),
+        );
+
+        let is_race = |trigger: &CallTrigger| matches!(trigger.filter, CallFilter::Any { sites, .. } if sites.contains(Sites::OTHER));
+        lanes.triggers(3 * SECOND).iter().any(is_race)
+    };
+    assert!(races(Sites::OTHER) && !races(Sites::DISK));
+}
