@@ -14,12 +14,16 @@ use crate::Time;
 use crate::platform::process::lines::await_readable;
 use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::TICK;
+use crate::world::is_script_due;
 
 /// The number of ticks between two scans of the nodes' logs and child processes.
 pub(super) const TICKS_PER_SCAN: u64 = 10;
 
 /// The time without events after which a world can be idle.
 const IDLE_AFTER_US: u64 = 500_000;
+
+/// The time without events for which overlapping faults are still planned at each tick. Later ones may begin a poll late.
+const PLANNING_US: u64 = 3_000_000;
 
 /// The time between two polls of an idle world. Each of them is a scan.
 const IDLE_TICK_US: u64 = TICKS_PER_SCAN * TICK.as_micros() as u64;
@@ -31,11 +35,17 @@ fn is_changing(node: &ServerNode) -> bool {
 }
 
 impl Cluster {
+    /// Returns the time since the last event of the history.
+    fn quiet_us(&self) -> u64 {
+        let last_event_ns = self.run_log.events().last().and_then(|it| it.time_ns);
+        self.now_us()
+            .saturating_sub(last_event_ns.unwrap_or_default() / 1_000)
+    }
+
     /// Returns whether this is a world in which nothing has happened for a while, and nothing needs frequent polls.
     pub(super) fn is_idle(&self) -> bool {
-        let last_event_ns = self.run_log.events().last().and_then(|it| it.time_ns);
         self.triggers.is_some()
-            && self.now_us() >= last_event_ns.unwrap_or_default() / 1_000 + IDLE_AFTER_US
+            && self.quiet_us() >= IDLE_AFTER_US
             && !self.has_commands_or_containers()
             && !self.bootstrap.is_active()
             && !self.membership.is_active()
@@ -78,8 +88,8 @@ impl Cluster {
 
         let next_us = (self.now_us() + 1).next_multiple_of(IDLE_TICK_US);
         let left = Duration::from_micros(next_us).saturating_sub(self.start.elapsed());
-        // A script looks for its second part and for missed holds at each tick. Overlapping faults look for branches.
-        if self.tolerance.is_scripted || self.has_overlap {
+        let is_planning = self.has_overlap && self.quiet_us() < PLANNING_US;
+        if is_planning || is_script_due(next_us) {
             left.min(TICK)
         } else {
             left
