@@ -10,6 +10,9 @@ with optional flags. The arms take turns, so that the load of the machine affect
 
 A cell has the CPU-seconds until each search found a failure, `-` for a valid search, or `?` for an unknown one. It ends
 with the operations per CPU-second, of which those in a shared warm-up count once.
+
+With --count, searches continue after a failure, and a cell has the numbers of failing and of all runs for each profile.
+Runs are independent, so that is an ablation of all profiles at once. Branches of a failing run are left out.
 """
 
 import argparse
@@ -23,6 +26,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,6 +38,8 @@ class Result:
     answer: str
     seconds: float
     operations: int
+    # The number of runs by their profile, and by whether they failed.
+    runs: Counter[tuple[str, bool]]
 
 
 def cpu_seconds(process: int) -> float:
@@ -64,7 +70,19 @@ def run(command: list[str], environment: dict[str, str], folder: Path, limit: fl
     return used
 
 
-def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out: Path) -> Result:
+def count_runs(log: str) -> Counter[tuple[str, bool]]:
+    profiles = dict(re.findall(r"seed=(\d+)}.* profile=(\w+)", log))
+    parents = dict(re.findall(r" branch seed=(\d+) parent=(\d+)", log))
+    events = [json.loads(line) for line in re.findall(r'{"event":"run".*}', log)]
+    failed = {str(event["seed"]): event["answer"] == "invalid" for event in events}
+    return Counter(
+        ("branch" if seed in parents else profiles.get(seed, "other").lower(), has_failed)
+        for seed, has_failed in failed.items()
+        if not failed.get(parents.get(seed, ""))
+    )
+
+
+def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out: Path, counts: bool) -> Result:
     words, environment = shlex.split(os.path.expandvars(arguments)), dict(os.environ)
     if unset := re.search(r"\$\w+", " ".join(words)):
         sys.exit(f"{unset[0]} is not set; set it, or choose other lines with --only")
@@ -75,7 +93,10 @@ def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out:
     binary, *flags = shlex.split(arm)
     command = [os.path.abspath(shutil.which(binary) or binary), "audit", *words, *flags, "--virtual-time"]
     command += ["--seeds", f"{seed}..", "--budget", "1000m", "--jobs", "1", "--shrink", "off"]
-    command += ["--expect", "invalid", "--verbose", "--out-dir", str(out)]
+    command += ["--message-format", "json"] if counts else ["--expect", "invalid", "--verbose"]
+    command += ["--out-dir", str(out)]
+    if counts:
+        environment["TRIBUNAL_LOG"] = "nemesis,guide"
     out.mkdir(parents=True, exist_ok=True)
     seconds = run(command, environment, folder, limit, out / "log")
 
@@ -86,10 +107,14 @@ def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out:
     totals = verdict["conclusion"]["totals"]
     answer = "invalid" if totals["failures"] else "valid" if 0 < totals["valid"] == totals["runs"] else "unknown"
     shared = verdict.get("search", {}).get("shared_operations", 0)
-    return Result(answer, seconds, sum(totals["operations"].values()) - shared)
+    return Result(answer, seconds, sum(totals["operations"].values()) - shared, count_runs((out / "log").read_text()))
 
 
 def cell(results: list[Result]) -> str:
+    if runs := sum((it.runs for it in results), Counter[tuple[str, bool]]()):
+        names = sorted({name for name, _ in runs})
+        return " |" + ",".join(f" {it} {runs[it, True]}/{runs[it, True] + runs[it, False]}" for it in names)
+
     marks = [{"invalid": f"{it.seconds:.0f}", "valid": "-", "unknown": "?"}[it.answer] for it in results]
     rate = sum(it.operations for it in results) / sum(it.seconds for it in results)
     return f"{' '.join(marks)} ({rate:.0f}/s)"
@@ -106,6 +131,7 @@ def main() -> None:
     parser.add_argument("--seeds", nargs="+", type=int, default=[100_000], help="the first seed of each search")
     parser.add_argument("--only", default="", metavar="REGEX", help="the names of the lines to run")
     parser.add_argument("--seconds", type=float, help="the CPU time of each search, instead of that in the list")
+    parser.add_argument("--count", action="store_true", help="count the failing runs of each profile")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="a folder in which the runs are kept")
     args = parser.parse_args()
 
@@ -122,9 +148,11 @@ def main() -> None:
                 with tempfile.TemporaryDirectory() as scratch:
                     out = (args.keep or Path(scratch)).absolute() / f"{name}-{seed}-{index}"
                     limit = args.seconds or float(seconds)
-                    totals[index].append(search(arm, arguments, seed, limit, args.list.parent, out))
+                    totals[index].append(search(arm, arguments, seed, limit, args.list.parent, out, args.count))
         show(name, [cell(results[-len(args.seeds) :]) for results in totals])
 
+    if args.count:
+        show("all", [cell(results) for results in totals])
     show("found", [f"{sum(it.answer == 'invalid' for it in arm)} of {len(arm)}" for arm in totals])
     show("CPU-seconds", [f"{sum(it.seconds for it in arm):.0f}" for arm in totals])
 
