@@ -59,8 +59,9 @@ const SLOW_RARE_WORK_PPM: u32 = 333_000;
 const ONLY_READ_BACK_PPM: u32 = 666_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
 
-/// One in this many warm runs writes large values.
+/// One in this many warm runs writes large values. The first has a calm profile, so that they are acknowledged.
 const LARGE_VALUES_EVERY: u64 = 5;
+const FIRST_LARGE_VALUES: u64 = 3;
 
 /// The waits of nodes that the extensions of a run may cost, which take a second or two of CPU time. Every second such
 /// run may have twice as many, every fourth four times as many, and so on.
@@ -76,7 +77,7 @@ const RACE_PREEMPTION_INTERVAL: u64 = 16;
 /// Returns whether the run with this seed after a warm-up writes large values. The first runs of a search do not, so
 /// they need not wait for the trial of their size.
 pub fn has_large_values(seed: u64) -> bool {
-    (seed % SEEDS_PER_BLOCK + 1).is_multiple_of(LARGE_VALUES_EVERY)
+    seed % SEEDS_PER_BLOCK % LARGE_VALUES_EVERY == FIRST_LARGE_VALUES
 }
 
 /// Draws the number of calls between two pre-emptions of a thread.
