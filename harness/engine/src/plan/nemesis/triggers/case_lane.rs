@@ -54,8 +54,6 @@ pub(super) struct Shared {
     pub(super) losses: Vec<DiskLoss>,
     /// The target of all faults, if the run has only one.
     pub(super) only: Option<NodeId>,
-    /// True if members may be removed during partitions.
-    pub(super) evicts: bool,
     /// A type for each family that must still occur.
     pub(super) missing: Vec<FaultType>,
     pub(super) rng: Draw,
@@ -99,6 +97,8 @@ pub(super) struct CaseLane {
     /// When the case begins or is armed. Once it is armed, when the lane stops waiting for its call.
     due_us: u64,
     armed: Option<Armed>,
+    /// The target of a crash whose time has come, and which now waits for the next calls of that node.
+    aim: Option<NodeId>,
     /// The targets of the last fault and of the one before it.
     last: Option<NodeId>,
     earlier: Option<NodeId>,
@@ -135,6 +135,7 @@ impl CaseLane {
             case,
             due_us: begin_us + delay_us,
             armed: None,
+            aim: None,
             last: None,
             earlier: None,
             last_end_us: begin_us,
@@ -177,6 +178,7 @@ impl CaseLane {
             Start::Failover | Start::Recovery => {
                 run.allowed.has_aimed && self.last.is_some() && self.armed.is_none()
             }
+            Start::Progress => self.aim.is_some() && self.armed.is_none(),
             start => start.needs_call(),
         }
     }
@@ -191,6 +193,7 @@ impl CaseLane {
 
         let patience_us = 3 * run.lengths.scale_us + run.allowed.recovery_us;
         let awaits_progress = self.case.start == Start::Progress
+            && self.aim.is_none()
             && self.successes < PROGRESS
             && now_us < self.due_us + patience_us;
         if awaits_progress
@@ -201,8 +204,18 @@ impl CaseLane {
             return Vec::new();
         }
 
+        let node = self
+            .aim
+            .unwrap_or_else(|| self.target(self.case.role, None, run, context));
+        // A crash by the clock would hardly ever meet a write.
+        let can_aim = run.allowed.has_aimed
+            && self.case.start == Start::Progress
+            && self.case.fault.kind == Kind::Crash;
+        if can_aim && self.aim.replace(node).is_none() {
+            return Vec::new();
+        }
+
         self.armed = None;
-        let node = self.target(self.case.role, None, run, context);
         self.inject(node, begin_us, false, run, context)
     }
 
@@ -253,7 +266,7 @@ impl CaseLane {
             } else {
                 None
             },
-            only: run.only.or(if role == Role::Returned {
+            only: run.only.or(self.aim).or(if role == Role::Returned {
                 self.returned()
             } else {
                 None
@@ -277,6 +290,14 @@ impl CaseLane {
         };
 
         let filter = match self.case.start {
+            Start::Progress => {
+                let next_calls = CallFilter::Nth {
+                    sites,
+                    silence_us: 0,
+                    ordinal: self.case.ordinal / 2,
+                };
+                return (next_calls, scale_us / 2);
+            }
             Start::Failover => return (reaction, self.last_end_us.saturating_sub(now_us)),
             Start::Recovery => return (reaction, scale_us / 2 + run.allowed.recovery_us),
             Start::Takeover => {
@@ -413,7 +434,6 @@ impl CaseLane {
             length,
             ..
         } = self.case;
-        let evicts = run.evicts;
         let can_cut = run.only.is_none()
             && run.allowed.has("partition")
             && run.allowed.uses(Technique::BareMajority);
@@ -437,10 +457,7 @@ impl CaseLane {
         rounds.insert(0, round.plan(&fault));
         let duration_us = rounds.iter().flatten().map(|it| it.0).max().unwrap_or(0);
 
-        rounds.extend(round.companions(
-            &rounds[rounds.len() - 1],
-            evicts && fault.kind == Kind::Partition,
-        ));
+        rounds.extend(round.clock_jump(&rounds[rounds.len() - 1]));
 
         if let Some((_, first)) = rounds[0].first() {
             debug!(target: NEMESIS, at_us = begin_us, duration_us, ?start, ?role, ?length, "plan: {first}");
@@ -464,6 +481,7 @@ impl CaseLane {
     fn advance(&mut self, begin_us: u64, duration_us: u64, run: &mut Shared) {
         let (scale_us, end_us) = (run.lengths.scale_us, begin_us + duration_us);
         self.case = self.cases.next().unwrap_or(self.case);
+        self.aim = None;
         self.last_end_us = end_us;
         self.successes = 0;
 

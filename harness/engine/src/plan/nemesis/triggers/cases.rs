@@ -20,7 +20,7 @@ const ORDINALS: u64 = 9;
 /// The trigger of a fault. *Last* refers to the previous fault of the same lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Start {
-    /// Clients have succeeded since the last fault ended.
+    /// Clients have succeeded since the last fault ended. A crash then waits for one of the next calls of its target.
     Progress,
     /// A few time scales have passed since then.
     Calm,

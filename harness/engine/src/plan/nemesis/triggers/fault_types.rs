@@ -6,6 +6,7 @@
 use super::allowed::{AllowedFamily, AllowedFaults};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::family::{Family, PlanRound, Variant};
+use crate::plan::nemesis::member_change::MEMBERSHIP;
 use crate::plan::nemesis::own::STOP;
 use crate::plan::nemesis::shape::Shape;
 
@@ -34,6 +35,8 @@ pub(super) enum Action {
     PowerFailure(Shape),
     /// A pause after which the node runs again before its network does, as a frozen machine may.
     Freeze,
+    /// A node is isolated, and the members on one side are removed.
+    Evict,
     /// Any other family that can hit given nodes.
     Aimed(Shape),
     /// A variant that picks its nodes itself.
@@ -73,7 +76,7 @@ impl FaultType {
             | Action::Kill(shape)
             | Action::PowerFailure(shape)
             | Action::Aimed(shape) => Some(shape),
-            Action::Freeze | Action::Variant(_) | Action::Hold => None,
+            Action::Freeze | Action::Evict | Action::Variant(_) | Action::Hold => None,
         }
     }
 
@@ -140,7 +143,10 @@ impl AllowedFaults {
             "partition" => actions = [shaped(&CUTS, Action::Cut), vec![held_connection]].concat(),
             "packet" => actions.extend(each_variant.chain([held_connection])),
             "kill" => actions = shaped(&KILLS, Action::Kill),
-            STOP => actions = shaped(&[(Shape::One, 4), (Shape::All, 1)], Action::Aimed),
+            MEMBERSHIP => {
+                actions.extend(each_variant.chain([(kind, Action::Evict, FAMILY_WEIGHT)]))
+            }
+            STOP => actions = shaped(&[(Shape::One, 8), (Shape::All, 2)], Action::Aimed),
             "pause" => {
                 actions = shaped(&[(Shape::One, 4), (Shape::All, 1)], Action::Aimed);
                 actions.extend([
@@ -168,7 +174,7 @@ impl AllowedFaults {
         let nodes = self.nodes;
         match (fault.action, fault.shape()) {
             (Action::Hold, _) => self.has_aimed,
-            (Action::Freeze, _) => nodes > 1 && self.has("partition"),
+            (Action::Freeze | Action::Evict, _) => nodes > 1 && self.has("partition"),
             (Action::Cut(_), _) if nodes == 1 => false,
             (_, None | Some(Shape::One)) => true,
             (_, Some(Shape::All)) => nodes > 1 && nodes <= self.down_max,

@@ -29,7 +29,6 @@ use crate::plan::ablation::Technique;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
 use crate::plan::nemesis::fault::{Fault, PacketRates};
-use crate::plan::nemesis::member_change::MEMBERSHIP;
 use crate::plan::nemesis::members::Members;
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
@@ -104,7 +103,6 @@ impl OverlappingLanes {
                 lengths: Lengths::new(&allowed, scale_us, seed, &mut rng),
                 losses: rng.subset(allowed.losses()),
                 only: has_one_target.then(|| NodeId::from_index(turn % allowed.nodes)),
-                evicts: false,
                 missing: Vec::new(),
                 rng: Stream::OVERLAP_ROUNDS.of(seed),
                 allowed,
@@ -147,7 +145,6 @@ impl OverlappingLanes {
             }
         }
         if allowed.needs_all || self.lanes.is_empty() || rng.chance(self.profile.operator_ppm) {
-            self.run.evicts = allowed.has(MEMBERSHIP);
             self.add_lane(&[OPERATIONS], &types, now_us);
         }
         if self.profile.ends_mixed {

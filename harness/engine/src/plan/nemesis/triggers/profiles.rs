@@ -77,8 +77,6 @@ pub(crate) struct FaultProfile {
     pub(crate) read_back_ppm: u32,
 }
 
-/// In a run with a lane of [`OPERATIONS`], the chance that members are removed during a partition.
-pub(super) const EVICTION_PPM: u32 = 750_000;
 /// The chance that the clock of a node jumps while it is cut off or paused.
 pub(super) const CLOCK_JUMP_PPM: u32 = 750_000;
 /// The shares of runs with only small clock jumps, and without a rolling upgrade.
@@ -98,7 +96,7 @@ pub(super) const CHAINS: FaultProfile = FaultProfile {
     awaits_service: false,
     half_scale_ppm: 0,
     slow_network_ppm: 100_000,
-    operator_ppm: 600_000,
+    operator_ppm: 500_000,
     one_service_ppm: 500_000,
     last_crash_ppm: 333_000,
     heavy_load_ppm: 200_000,
@@ -177,6 +175,7 @@ const OUTAGES: Mix = Mix {
         (Kind::Partition, 12),
         (Kind::Crash, 6),
         (Kind::Pause, 6),
+        (Kind::Operator, 4),
         (Kind::DiskError, 3),
         (Kind::Noise, 1),
     ],

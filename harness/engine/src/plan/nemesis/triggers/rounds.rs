@@ -7,7 +7,7 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::allowed::AllowedFaults;
 use super::fault_types::{Action, FaultType};
-use super::profiles::{CLOCK_JUMP_PPM, EVICTION_PPM};
+use super::profiles::CLOCK_JUMP_PPM;
 use super::victim::QUICK_RESTART_US;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant, delayed};
@@ -54,6 +54,11 @@ impl Round<'_> {
                 ]
                 .concat()
             }
+            Action::Evict => [
+                cut(self.grudge(Shape::One), self.duration_us),
+                self.eviction(),
+            ]
+            .concat(),
             Action::Aimed(shape) => self.aimed(fault.family, shape),
             Action::Variant(variant) => self.variant(variant),
             Action::Hold => Vec::new(),
@@ -153,33 +158,25 @@ impl Round<'_> {
         plan
     }
 
-    /// Draws the rounds that accompany a partition or a pause.
-    pub(super) fn companions(&mut self, plan: &Plan, may_evict: bool) -> Vec<Plan> {
-        let Some((_, first @ (Fault::Partition(_) | Fault::Pause { .. }))) = plan.first() else {
-            return Vec::new();
+    /// Often lets the clocks of the nodes jump that a round cuts off or pauses. Only then do they rely on their leases.
+    pub(super) fn clock_jump(&mut self, plan: &Plan) -> Option<Plan> {
+        let (_, first @ (Fault::Partition(_) | Fault::Pause { .. })) = plan.first()? else {
+            return None;
         };
-        let absent = first.absent(self.context.nodes, self.allowed.members.spares);
-
-        let mut rounds = Vec::new();
-        if may_evict && !absent.is_empty() && self.rng.chance(EVICTION_PPM) {
-            rounds.push(self.eviction(absent.iter().copied().collect()));
+        if !self.allowed.has("clock") || !self.rng.chance(CLOCK_JUMP_PPM) {
+            return None;
         }
-        if self.allowed.has("clock") && self.rng.chance(CLOCK_JUMP_PPM) {
-            rounds.push(self.clock_jump(absent));
-        }
-        rounds
-    }
 
-    /// Lets the clocks of some nodes jump, mostly back. Only a node that is cut off relies on its lease.
-    fn clock_jump(&mut self, nodes: BTreeSet<NodeId>) -> Plan {
+        let nodes = first.absent(self.context.nodes, self.allowed.members.spares);
         let jump_us = log_uniform(self.rng, self.scale_us, self.allowed.jump_max_us).cast_signed();
         let ahead_us = *self.rng.pick(&[jump_us, -jump_us, -jump_us]);
-        vec![(SHORTEST_US, Fault::ClockBump { nodes, ahead_us })]
+        Some(vec![(SHORTEST_US, Fault::ClockBump { nodes, ahead_us })])
     }
 
-    /// Removes the members on one side of a partition, as an operator on the other side would. That is mostly the
+    /// Removes the members on one side of the node's isolation, as an operator on the other side would. That is mostly the
     /// leader's. Both sides may then form a majority.
-    fn eviction(&mut self, cut_off: NodeSet) -> Plan {
+    fn eviction(&mut self) -> Plan {
+        let cut_off = NodeSet::of(self.node);
         let members = self.allowed.members.current;
         let is_leader_cut_off = self.context.leaders.iter().any(|it| cut_off.contains(*it));
         let side = if is_leader_cut_off == self.rng.chance(EVICT_LEADER_PPM) {
