@@ -1,17 +1,13 @@
-//! The faults that a test allows, and the profile that a seed gets within these limits.
+//! The faults that a test allows.
 
 use tribunal_core::draw::Draw;
 
-use super::cases::Cases;
-use super::lengths::Timers;
-use super::profiles::{CHAINS, FaultProfile, MIXED, TIMERS, Topology};
+use super::timers::Timers;
 use crate::plan::ablation::Technique;
-use crate::plan::lineage::SEEDS_PER_BLOCK;
 use crate::plan::nemesis::family::{Family, Variant};
 use crate::plan::nemesis::fault::DiskLoss;
 use crate::plan::nemesis::members::Members;
 use crate::plan::nemesis::pace::SHORTEST_US;
-use crate::plan::stream::Stream;
 
 /// The names of the variants of `disk` that are power failures.
 const LOSSES: [(&str, DiskLoss); 4] = [
@@ -23,6 +19,16 @@ const LOSSES: [(&str, DiskLoss); 4] = [
 
 /// A family with its allowed variants.
 pub(super) type AllowedFamily = (&'static Family, Vec<&'static Variant>);
+
+/// The way in which a system's nodes relate to each other.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topology {
+    Single,
+    Replicas,
+    /// Different programs without a leader, such as a database, an API and workers.
+    Services,
+}
 
 /// The limits within which overlapping faults are drawn.
 #[derive(Clone, Debug)]
@@ -127,38 +133,6 @@ impl AllowedFaults {
 
     pub(crate) fn uses(&self, technique: Technique) -> bool {
         !self.without.contains(&technique)
-    }
-
-    /// Returns the profile of a seed. They take turns, so that a short search has each.
-    pub(crate) fn profile(&self, seed: u64) -> &'static FaultProfile {
-        let mut choices = [self.wanted_profile(seed), &MIXED, &CHAINS].into_iter();
-        choices.find(|it| self.allows(it)).unwrap_or(&CHAINS)
-    }
-
-    fn wanted_profile(&self, seed: u64) -> &'static FaultProfile {
-        if self.timers.is_reserved(seed) {
-            return &TIMERS;
-        }
-
-        let profiles = self.topology.profiles();
-        profiles[(seed % profiles.len() as u64) as usize]
-    }
-
-    fn allows(&self, profile: &FaultProfile) -> bool {
-        let (mixes, _) = profile.lanes[0];
-        let mut cases = Cases::new(mixes, self.fault_types(), self, Stream::CASES.of(0));
-        self.uses(profile.name)
-            && (self.can_race || profile.name != Technique::Race)
-            && mixes.iter().all(|_| cases.next().is_some())
-    }
-
-    /// Returns the seeds shortly before this one that have the same profile.
-    pub(crate) fn earlier_seeds(&self, seed: u64) -> Vec<u64> {
-        let name = self.wanted_profile(seed).name;
-        let earlier = seed - seed % SEEDS_PER_BLOCK..seed;
-        earlier
-            .filter(|it| self.wanted_profile(*it).name == name)
-            .collect()
     }
 
     pub(super) fn losses(&self) -> Vec<DiskLoss> {

@@ -9,6 +9,7 @@ use tribunal_core::draw::Draw;
 
 use super::allowed::AllowedFaults;
 use super::cases::Length;
+use super::timers::{RESERVED_EVERY, above};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 
@@ -26,39 +27,6 @@ const RACE_OPERATIONS: u64 = 16;
 
 /// The share of races with long and frequent holds.
 const LONG_HOLDS_PPM: u32 = 500_000;
-
-/// The timers of a system's programs, in microseconds.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-pub struct Timers {
-    /// Those that the subject file states, and those that the programs have set so far.
-    pub stated_us: Vec<u64>,
-    pub seen_us: Vec<u64>,
-    /// The time by which the run may still be extended to wait for them.
-    pub extension_us: u64,
-}
-
-impl Timers {
-    /// The longest extension for timers that are not stated.
-    pub const EXTENSION_MAX_US: u64 = 900_000_000;
-
-    /// Returns the time in which a fault can outlast any stated timer.
-    pub fn stated_wait_us(&self) -> u64 {
-        self.stated_us.iter().max().map_or(0, |it| above(*it).end)
-    }
-
-    /// Returns whether a seed is reserved for a stated timer.
-    pub fn is_reserved(&self, seed: u64) -> bool {
-        !self.stated_us.is_empty() && seed % RESERVED_EVERY == 1
-    }
-}
-
-/// One in this many seeds is reserved for a stated timer.
-const RESERVED_EVERY: u64 = 4;
-
-fn above(timer_us: u64) -> Range<u64> {
-    timer_us + timer_us / 10..timer_us + timer_us / 3
-}
 
 fn near(timer_us: u64, outlasts: bool, rng: &mut Draw) -> u64 {
     let range = if outlasts {

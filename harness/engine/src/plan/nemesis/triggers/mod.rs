@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `steps`, `victim` | choose the steps of a simulation that trigger faults, and build those faults |
 //! | `calls` | describes the system calls that trigger faults |
-//! | `allowed`, `fault_types` | list the faults that a test allows |
+//! | `allowed`, `timers`, `fault_types` | list the faults that a test allows |
 //! | `profiles` | has the probabilities of an audit's search |
 //! | `cases` | chooses the combination of kind, shape, target, length and trigger that has been tried least |
 //! | `case_lane`, `chase`, `lengths`, `rounds`, `outage` | turn that into a trigger and faults |
@@ -27,16 +27,16 @@ mod rounds;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod victim;
 
 use tribunal_histories::NodeId;
 
-pub use self::allowed::AllowedFaults;
+pub use self::allowed::{AllowedFaults, Topology};
 pub use self::calls::{CallFilter, CallTrigger, Sites, SystemCall};
-pub use self::lengths::Timers;
 pub(super) use self::overlap::OverlappingLanes;
-pub use self::profiles::Topology;
 pub use self::steps::{StepClass, StepTriggers};
+pub use self::timers::Timers;
 
 /// An event that a [`Nemesis`](super::Nemesis) has waited for.
 #[derive(Clone, Copy, Debug)]

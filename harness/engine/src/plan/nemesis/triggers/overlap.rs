@@ -15,16 +15,14 @@ use tracing::debug;
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
-use super::allowed::{AllowedFamily, AllowedFaults};
+use super::allowed::{AllowedFamily, AllowedFaults, Topology};
 use super::calls::{CallTrigger, Sites, SystemCall};
 use super::case_lane::{AHEAD_US, CaseLane, Shared};
 use super::cases::{Cases, Length, Mix};
 use super::fault_types::FaultType;
 use super::lengths::Lengths;
 use super::outage::Postponement;
-use super::profiles::{
-    AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM, Topology,
-};
+use super::profiles::{AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};

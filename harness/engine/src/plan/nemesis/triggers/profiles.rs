@@ -1,29 +1,22 @@
-//! The profiles of runs with overlapping faults. This table has all their probabilities.
+//! The profiles of runs with overlapping faults.
 //!
 //! For example, the seventh warm run of a replicated system has the profile `chase`. Its main lane draws from [`TAKEOVERS`],
 //! and it has a slow network with a chance of one in three. One fault can mask another, so most profiles are narrow.
 //! (After swarm testing: Groce and others, ISSTA 2012.)
 
-use super::cases::{Length, Mix, Role, Start};
+use super::allowed::{AllowedFaults, Topology};
+use super::cases::{Cases, Length, Mix, Role, Start};
 use super::fault_types::Kind;
 use crate::plan::ablation::Technique;
+use crate::plan::lineage::SEEDS_PER_BLOCK;
 use crate::plan::nemesis::shape::Shape;
+use crate::plan::stream::Stream;
 
-pub(super) const ALWAYS: u32 = 1_000_000;
-
-/// The way in which a system's nodes relate to each other.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Topology {
-    Single,
-    Replicas,
-    /// Different programs without a leader, such as a database, an API and workers.
-    Services,
-}
+const ALWAYS: u32 = 1_000_000;
 
 impl Topology {
     /// Returns the profiles that consecutive runs have in turn. Only odd seeds can race without a warm-up.
-    pub(super) fn profiles(self) -> &'static [&'static FaultProfile] {
+    fn profiles(self) -> &'static [&'static FaultProfile] {
         match self {
             Self::Single => &[
                 &CHAINS, &MIXED, &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE, &TIMERS, &MIXED,
@@ -51,6 +44,40 @@ impl Topology {
                 &TIMERS, &MIXED, &CRASHES, &TIMERS, &CHAINS, &TIMERS, &MIXED, &RACE,
             ],
         }
+    }
+}
+
+impl AllowedFaults {
+    /// Returns the profile of a seed. They take turns, so that a short search has each.
+    pub(crate) fn profile(&self, seed: u64) -> &'static FaultProfile {
+        let mut choices = [self.wanted_profile(seed), &MIXED, &CHAINS].into_iter();
+        choices.find(|it| self.allows(it)).unwrap_or(&CHAINS)
+    }
+
+    fn wanted_profile(&self, seed: u64) -> &'static FaultProfile {
+        if self.timers.is_reserved(seed) {
+            return &TIMERS;
+        }
+
+        let profiles = self.topology.profiles();
+        profiles[(seed % profiles.len() as u64) as usize]
+    }
+
+    fn allows(&self, profile: &FaultProfile) -> bool {
+        let (mixes, _) = profile.lanes[0];
+        let mut cases = Cases::new(mixes, self.fault_types(), self, Stream::CASES.of(0));
+        self.uses(profile.name)
+            && (self.can_race || profile.name != Technique::Race)
+            && mixes.iter().all(|_| cases.next().is_some())
+    }
+
+    /// Returns the seeds shortly before this one that have the same profile.
+    pub(crate) fn earlier_seeds(&self, seed: u64) -> Vec<u64> {
+        let name = self.wanted_profile(seed).name;
+        let earlier = seed - seed % SEEDS_PER_BLOCK..seed;
+        earlier
+            .filter(|it| self.wanted_profile(*it).name == name)
+            .collect()
     }
 }
 
@@ -84,7 +111,7 @@ pub(super) const SMALL_JUMPS_PPM: u32 = 666_000;
 pub(super) const NO_UPGRADE_PPM: u32 = 333_000;
 
 /// Each outage is timed by the one before it.
-pub(super) const CHAINS: FaultProfile = FaultProfile {
+const CHAINS: FaultProfile = FaultProfile {
     name: Technique::Chains,
     lanes: &[
         (&[OUTAGES], ALWAYS),
@@ -114,7 +141,7 @@ const RECOVERIES: FaultProfile = FaultProfile {
 };
 
 /// Independent faults of all kinds overlap.
-pub(super) const MIXED: FaultProfile = FaultProfile {
+const MIXED: FaultProfile = FaultProfile {
     name: Technique::Mixed,
     lanes: &[
         (&[AT_CALLS], ALWAYS),
@@ -160,7 +187,7 @@ const RACE: FaultProfile = FaultProfile {
 };
 
 /// A few outages last as long as the programs' long timers.
-pub(super) const TIMERS: FaultProfile = FaultProfile {
+const TIMERS: FaultProfile = FaultProfile {
     name: Technique::Timers,
     lanes: &[(&[LONG_OUTAGES], ALWAYS)],
     slow_network_ppm: 500_000,
