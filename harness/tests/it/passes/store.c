@@ -31,6 +31,8 @@ static void open_store(const char *path) {
     durable = open(path, O_WRONLY | O_DSYNC);
     is_restarted = pread(file, values, sizeof values, PAGE) > 0;
     assert(is_restarted || (ftruncate(file, length) == 0 && fsync(file) == 0));
+    // A kill may have left a write unsynced, which clients are about to read.
+    if (is_restarted && has("fsync")) fsync(file);
 
     if (has("map")) {
         view = mmap(NULL, length, PROT_READ, MAP_SHARED, file, 0);

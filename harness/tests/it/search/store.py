@@ -24,6 +24,7 @@ if bug == "long-log":
 if bug == "new-format" and is_new:
     lines = []
 if bug.startswith("lease-") and time.time() - float(heartbeat.read_text() or "inf") > int(bug[6:]):
+    file.truncate(0)
     lines = []
 values = {line.split()[0]: line.split()[1] for line in lines}
 
@@ -38,7 +39,8 @@ def reply(command: bytes, key: bytes, value: bytes = b"") -> bytes:
     if bug == "expiry" and abs(time.time() - started) > 600:
         values.clear()
     if bug.startswith("lease-"):
-        heartbeat.write_text(str(time.time()))
+        Path("next").write_text(str(time.time()))
+        Path("next").rename(heartbeat)
     if command == b"GET":
         return b"$%d\r\n%s\r\n" % (len(values[key]), values[key]) if key in values else b"$-1\r\n"
 
