@@ -57,11 +57,13 @@ fn a_crash_below_a_script_is_seen_in_real_time() {
     let place = place();
     let patient = place.read("node.toml").replace("= 300", "= 30_000");
     place.write("node.toml", patient);
+
+    // The script must be gone before the crash. Otherwise it collects the status, and then dies of its own signal.
     audits(
         &place,
         "node.toml --real-time --faults none --set shell=command",
         "0 --set 'stopping=exit 3'
-         1 --set stopping=segv => SIGSEGV",
+         1 --set 'stopping=sleep 1; segv' => SIGSEGV",
     );
 }
 
