@@ -25,8 +25,6 @@ const OPERATIONS_PER_EXTENSION: u64 = 16;
 pub(super) enum ClientRole {
     Any,
     Read,
-    /// Only reads of what other nodes have acknowledged.
-    ReadBack,
     Update,
     /// None before this time, and then a read at once.
     ReadAt(u64),
@@ -200,20 +198,16 @@ impl Load {
                 && client.began_us.is_none()
         })?;
         self.clients[thread].role = ClientRole::Read;
-        match self.read_back.take(self.clients[thread].node) {
-            Some(read) => context.invoke_by(thread, &read),
-            None => self
-                .draw(context, |_, it| it.thread == thread && it.call.is_read())
-                .map(Next::Operation),
-        }
+        self.draw(context, |_, it| it.thread == thread && it.call.is_read())
+            .map(Next::Operation)
     }
 
     /// Returns a read that waits for the node of a free client. Like all operations, it begins at a timer.
     fn due_read_back(&mut self, context: &mut Context) -> Option<Next> {
         let due_us = self.read_back_us.take().unwrap_or(context.time_us + 1);
         let thread = self.clients.iter().position(|it| {
-            let can_read = matches!(it.role, ClientRole::Read | ClientRole::ReadBack)
-                || it.role == ClientRole::Any && !it.has_failed;
+            let can_read =
+                it.role == ClientRole::Read || it.role == ClientRole::Any && !it.has_failed;
             can_read && it.began_us.is_none() && self.read_back.is_pending(it.node)
         })?;
         if context.time_us < due_us {
@@ -230,7 +224,7 @@ impl Load {
             ClientRole::Any => true,
             ClientRole::Read => !has_reads || invocation.call.is_read(),
             ClientRole::Update => !invocation.call.is_read(),
-            ClientRole::ReadAt(_) | ClientRole::ReadBack | ClientRole::Rest => false,
+            ClientRole::ReadAt(_) | ClientRole::Rest => false,
         };
 
         if context.draw.chance(self.updates_ppm) {

@@ -56,7 +56,6 @@ const SPEED_UP_MAX: u64 = 6;
 
 /// The shares of runs that have each of these traits.
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
-const ONLY_READ_BACK_PPM: u32 = 666_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
 
 /// One in this many warm runs writes large values. The first has a calm profile, so that they are acknowledged.
@@ -236,7 +235,6 @@ impl WarmRun {
         self.draw_large_values(value_bytes_max, faults.end_us, &mut rng);
         if self.reads_back() {
             self.load.lock().read_back.chance_ppm = traits.read_back_ppm;
-            self.roles.only_reads_back = rng.chance(ONLY_READ_BACK_PPM);
         }
 
         let mut timing_seed = rng.next_u64();
@@ -405,9 +403,6 @@ impl WarmRun {
         }
 
         let absent = absent.into_iter().collect();
-        if self.reads_back() {
-            load.read_back.suspects = absent;
-        }
         self.roles.assign(load, absent, nemesis, context);
     }
 

@@ -1,7 +1,7 @@
 //! Compares replicas during a run, by reading at one node what another has just acknowledged.
 //!
-//! For example, n1 is cut off, and n2 acknowledges a write of `x`. A client of n1 reads `x` at once, while a wrong lease
-//! may still hold. If n1 is down instead, `x` is among its first reads after the restart, before a later write hides a loss.
+//! For example, n2 acknowledges a write of `x` while a thread of n1 is held in the middle of applying it. A client of n1
+//! reads `x` at once. The workload's own next read of `x` at n1 would come long after the hold.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,7 @@ const PENDING_MAX: usize = 3;
 
 #[derive(Default)]
 pub(super) struct ReadBack {
-    /// The nodes that are asked for every update, because they have a fault.
-    pub(super) suspects: NodeSet,
-    /// The chance that any other node is asked.
+    /// The chance that a node is asked for an update.
     pub(super) chance_ppm: u32,
     /// For each key, a read that the workload has made.
     reads: BTreeMap<Value, Call>,
@@ -38,10 +36,11 @@ impl ReadBack {
             return;
         };
 
-        for node in nodes
-            .iter()
-            .filter(|it| self.suspects.contains(*it) || draw.chance(self.chance_ppm))
-        {
+        for node in nodes.iter() {
+            if !draw.chance(self.chance_ppm) {
+                continue;
+            }
+
             let pending = self.pending.entry(node).or_default();
             pending.retain(|it| it != read);
             pending.push(read.clone());
@@ -51,44 +50,11 @@ impl ReadBack {
         }
     }
 
-    /// Returns whether the workload has reads that can be repeated.
-    pub(super) fn is_possible(&self) -> bool {
-        !self.reads.is_empty()
-    }
-
     pub(super) fn is_pending(&self, node: NodeId) -> bool {
         self.pending.get(&node).is_some_and(|it| !it.is_empty())
     }
 
     pub(super) fn take(&mut self, node: NodeId) -> Option<Call> {
         self.pending.get_mut(&node)?.pop()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::stream::Stream;
-
-    #[test]
-    fn a_suspect_reads_the_latest_keys_first() {
-        let mut read_back = ReadBack {
-            suspects: NodeSet::of(NodeId(1)),
-            ..ReadBack::default()
-        };
-        for key in 0..5 {
-            read_back.note_read(&Call::new("read", Value::Int(key), Value::Nil));
-        }
-        for key in [0, 1, 2, 3, 2, 9] {
-            read_back.note_update(
-                &Value::Int(key),
-                NodeSet::all(3),
-                &mut Stream::WARM_RUN.of(0),
-            );
-        }
-
-        assert!(!read_back.is_pending(NodeId(0)));
-        let keys = std::iter::from_fn(|| read_back.take(NodeId(1))).map(|it| it.key);
-        assert!(keys.eq([2, 3, 1].map(Value::Int)));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Left alone, all clients would wait for a lost leader until they time out. None would then write to its successor, or
 //! ask it for stale data. So the second client of each node is a *spare*. For example, the leader n1 is cut off at 1.0 s.
-//! The spare of n2 rests until the failover at 1.7 s, and then writes. The spare of n1 reads that key at once.
+//! The spare of n2 rests until the failover at 1.7 s, and then writes. The spare of n1 only reads.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +17,6 @@ const BEFORE_RESUME_US: u64 = 25_000;
 #[derive(Default)]
 pub(super) struct Roles {
     pub(super) scale_us: u64,
-    /// True if the spare of a node that is cut off reads nothing else, and so is free when an update succeeds.
-    pub(super) only_reads_back: bool,
     /// The threads of the spare clients.
     spares: BTreeSet<usize>,
     /// The nodes that are down, paused or cut off, and when the last of them was lost.
@@ -53,7 +51,6 @@ impl Roles {
                 .clients
                 .iter()
                 .all(|it| it.updated_us <= Some(self.outage_us));
-        let reads_back = self.only_reads_back && load.read_back.is_possible();
         for (thread, client) in load.clients.iter_mut().enumerate() {
             let is_cut_off = nemesis.cut_off.contains(&client.node);
             client.role = if client.has_failed && !context.up.contains(&client.node) {
@@ -64,7 +61,6 @@ impl Roles {
                         ClientRole::ReadAt(at_us - BEFORE_RESUME_US)
                     }
                     Some(_) => ClientRole::Read,
-                    None if is_cut_off && reads_back => ClientRole::ReadBack,
                     None if is_cut_off => ClientRole::Read,
                     None if is_failing_over => self.in_failover(client, context),
                     None => ClientRole::Any,

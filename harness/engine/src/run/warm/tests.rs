@@ -33,9 +33,7 @@ impl Sensors for Model {
     }
 }
 
-/// Warms up a model of three nodes. It is led by n2, elects a leader in 700 ms, restarts a node in 200 ms, and takes a
-/// snapshot after every 120 updates. Returns the measurements and the faults.
-fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
+fn warm_run(selection: &str, operations_max: usize) -> WarmRun {
     let families = selection.parse::<Selection>().unwrap().families();
     let whole = families
         .into_iter()
@@ -50,7 +48,13 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
         may_extend: true,
     };
     let operations = (Entry::find("append").unwrap().operations)(&workload::Options::default());
-    let mut run = WarmRun::new(options, operations);
+    WarmRun::new(options, operations)
+}
+
+/// Warms up a model of three nodes. It is led by n2, elects a leader in 700 ms, restarts a node in 200 ms, and takes a
+/// snapshot after every 120 updates. Returns the measurements and the faults.
+fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
+    let mut run = warm_run(selection, operations_max);
     let (mut clients, mut nemesis) = (Interpreter::new(run.generator(), 6, 0), Nemesis::default());
 
     let mut context = NemesisContext {
@@ -111,4 +115,32 @@ fn a_warm_up_keeps_to_the_selected_faults_and_operations() {
 
     assert_eq!((profile.failover_us, profile.operations), (None, 150));
     assert!(faults.is_empty());
+}
+
+#[test]
+fn a_race_reads_updates_back_at_once() {
+    let prompt_reads = |without| {
+        let mut run = warm_run("pause", usize::MAX);
+        let faults = &mut run.options.faults;
+        (faults.has_aimed, faults.can_race, faults.without) = (true, true, without);
+        let seed = (0..16).find(|it| faults.profile(*it).name == Technique::Race);
+        run.begin_faults(seed.unwrap(), 0, 0, &mut Nemesis::default());
+
+        let mut clients = Interpreter::new(run.generator(), 6, 0);
+        let (mut last_update, mut count) = (None, 0);
+        for now_us in (0..LENGTH_MIN_US).step_by(10) {
+            let Next::Operation(it) = clients.next(now_us) else {
+                continue;
+            };
+
+            clients.complete(now_us, it.thread, Kind::Ok, &Value::Nil);
+            if !it.call.is_read() {
+                last_update = Some((it.call.key, now_us));
+            } else if let Some((key, at_us)) = &last_update {
+                count += usize::from(*key == it.call.key && now_us <= at_us + 20);
+            }
+        }
+        count
+    };
+    assert!(prompt_reads(Vec::new()) > 20 + prompt_reads(vec![Technique::ReadBack]));
 }

@@ -100,7 +100,7 @@ pub(crate) struct FaultProfile {
     /// The chance that the run ends with a crash of all nodes.
     pub(crate) last_crash_ppm: u32,
     pub(crate) heavy_load_ppm: u32,
-    /// The chance that a healthy node is asked for an update as soon as that is acknowledged.
+    /// The chance that a node is asked for an update as soon as that is acknowledged.
     pub(crate) read_back_ppm: u32,
 }
 
