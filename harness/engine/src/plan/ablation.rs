@@ -19,8 +19,10 @@ pub enum Technique {
     Profile,
     /// The warm-up fills the cluster with data
     Depth,
-    /// Faults have all shapes, and the least tried combinations are preferred
-    Variety,
+    /// Faults have other shapes than one node or all
+    Shapes,
+    /// The least tried combinations are preferred
+    LeastTried,
     /// Faults last as long as the programs' timers
     Timers,
     /// Updates are read back at the other nodes

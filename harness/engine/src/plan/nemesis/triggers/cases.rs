@@ -142,7 +142,7 @@ impl Cases {
             previous: None,
             tally: Tally {
                 counts: BTreeMap::new(),
-                is_used: allowed.uses(Technique::Variety),
+                is_used: allowed.uses(Technique::LeastTried),
                 rng,
             },
         }

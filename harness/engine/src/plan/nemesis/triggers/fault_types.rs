@@ -178,7 +178,7 @@ impl AllowedFaults {
             (Action::Cut(_), _) if nodes == 1 => false,
             (_, None | Some(Shape::One)) => true,
             (_, Some(Shape::All)) => nodes > 1 && nodes <= self.down_max,
-            _ if !self.uses(Technique::Variety) => false,
+            _ if !self.uses(Technique::Shapes) => false,
             (_, Some(Shape::Several)) => nodes > 2 && self.down_max > 1,
             (_, Some(Shape::Outgoing | Shape::Incoming)) => true,
             (_, Some(Shape::Partial)) => nodes > 2,
