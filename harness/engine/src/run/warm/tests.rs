@@ -110,6 +110,17 @@ fn a_warm_up_measures_a_cluster_whose_leader_is_unknown() {
 }
 
 #[test]
+fn a_warm_up_uses_the_variants_that_can_hit_one_node() {
+    let faults = |selection| warm_up(selection, usize::MAX).1;
+
+    assert_eq!(
+        faults("kill:minority,partition:one"),
+        faults("kill,partition")
+    );
+    assert!(faults("kill:majority,partition:bridge").is_empty());
+}
+
+#[test]
 fn a_warm_up_keeps_to_the_selected_faults_and_operations() {
     let (profile, faults) = warm_up("packet", 300);
 

@@ -350,25 +350,27 @@ impl WarmUp {
     fn outage(&self, node: NodeId, families: &[&str]) -> Option<(Fault, Fault)> {
         let faults = &self.options.faults;
         let nodes = || BTreeSet::from([node]);
-        Some(match *families.iter().find(|name| faults.has(name))? {
-            "kill" => (
-                Fault::Kill {
-                    nodes: nodes(),
-                    loss: DiskLoss::Nothing,
-                },
-                Fault::Restart { nodes: nodes() },
-            ),
-            "pause" => (
-                Fault::Pause { nodes: nodes() },
-                Fault::Resume { nodes: nodes() },
-            ),
-            _ => {
-                let others = NodeId::all(faults.nodes).filter(|it| *it != node).collect();
-                (
-                    Fault::Partition(Grudge::complete(&[vec![node], others])),
-                    Fault::Heal,
-                )
-            }
-        })
+        Some(
+            match *families.iter().find(|name| faults.can_hit_one(name))? {
+                "kill" => (
+                    Fault::Kill {
+                        nodes: nodes(),
+                        loss: DiskLoss::Nothing,
+                    },
+                    Fault::Restart { nodes: nodes() },
+                ),
+                "pause" => (
+                    Fault::Pause { nodes: nodes() },
+                    Fault::Resume { nodes: nodes() },
+                ),
+                _ => {
+                    let others = NodeId::all(faults.nodes).filter(|it| *it != node).collect();
+                    (
+                        Fault::Partition(Grudge::complete(&[vec![node], others])),
+                        Fault::Heal,
+                    )
+                }
+            },
+        )
     }
 }

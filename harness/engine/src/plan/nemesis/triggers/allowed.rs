@@ -111,6 +111,14 @@ impl AllowedFaults {
         families.any(|(family, _)| family.name == name && !family.is_user_defined())
     }
 
+    /// Returns whether a built-in family, or a selected variant of it, may hit any single node.
+    pub(crate) fn can_hit_one(&self, name: &str) -> bool {
+        let has_variant = |variant| self.has(&format!("{name}:{variant}"));
+        let has_minority =
+            has_variant("minority") || name == "partition" && has_variant("majority");
+        self.has(name) || has_variant("one") || has_minority && self.nodes > 2
+    }
+
     pub(crate) fn guess_time_scale_us(&self, rng: &mut Draw) -> u64 {
         (self.noticeable_us >> rng.between(1, 3)).min((self.end_us - self.begin_us) / 8)
     }

@@ -1,7 +1,7 @@
 //! The kinds and shapes of faults that a selection allows.
 //!
 //! For example, `--faults partition,kill:one` on three nodes has five types for `partition`: a node is isolated, receives
-//! nothing, sends nothing, loses one link, or has a connection held. `kill:one` is one type, which picks its node itself.
+//! nothing, sends nothing, loses one link, or has a connection held. `kill:one` is one type.
 
 use super::allowed::{AllowedFamily, AllowedFaults};
 use crate::plan::ablation::Technique;
@@ -68,6 +68,7 @@ const POWER_FAILURES: [(Shape, u32); 3] = [(Shape::One, 12), (Shape::Several, 2)
 
 /// The weight that the variants of any other family share.
 const FAMILY_WEIGHT: u32 = 6;
+const ONE_NODE: [(Shape, u32); 1] = [(Shape::One, FAMILY_WEIGHT)];
 
 impl FaultType {
     pub(super) fn shape(&self) -> Option<Shape> {
@@ -143,6 +144,9 @@ impl AllowedFaults {
             "partition" => actions = [shaped(&CUTS, Action::Cut), vec![held_connection]].concat(),
             "packet" => actions.extend(each_variant.chain([held_connection])),
             "kill" => actions = shaped(&KILLS, Action::Kill),
+            "partition:one" => actions = shaped(&ONE_NODE, Action::Cut),
+            "kill:one" => actions = shaped(&ONE_NODE, Action::Kill),
+            "pause:one" => actions = shaped(&ONE_NODE, Action::Aimed),
             MEMBERSHIP => {
                 actions.extend(each_variant.chain([(kind, Action::Evict, FAMILY_WEIGHT)]))
             }

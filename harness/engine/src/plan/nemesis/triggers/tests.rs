@@ -106,6 +106,14 @@ fn a_search_reaches_every_class_that_it_calls_possible() {
 }
 
 #[test]
+fn a_variant_for_one_node_is_tried_at_each_role() {
+    let coverage = coverage(&allowed("partition:one,kill:one,pause:one", 3), 32);
+
+    assert_eq!((coverage.possible.len(), coverage.untried().len()), (15, 0));
+    assert!(coverage.tried.iter().all(|it| it.shape <= Some(Shape::One)));
+}
+
+#[test]
 fn the_first_runs_have_every_shape_of_partition() {
     let tried = coverage(&allowed("partition", 5), 3).tried;
     let shapes = BTreeSet::from_iter(tried.iter().filter_map(|it| it.shape));
