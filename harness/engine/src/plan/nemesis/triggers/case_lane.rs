@@ -15,6 +15,7 @@ use super::chase::Chase;
 use super::fault_types::{Action, FaultType, Kind};
 use super::lengths::Lengths;
 use super::outage::{Outage, Postponement};
+use super::outage_limit::OutageLimit;
 use super::rounds::Round;
 use super::victim::QUICK_RESTART_US;
 use crate::plan::ablation::Technique;
@@ -50,6 +51,7 @@ const TEAR_PPM: u32 = 300_000;
 pub(super) struct Shared {
     pub(super) allowed: AllowedFaults,
     pub(super) lengths: Lengths,
+    pub(super) limit: OutageLimit,
     /// The kinds of power failures in this run.
     pub(super) losses: Vec<DiskLoss>,
     /// The target of all faults, if the run has only one.
@@ -156,12 +158,13 @@ impl CaseLane {
     }
 
     /// Prolongs the last fault if it has shown nothing yet, and delays the case that waits for its end.
-    pub(super) fn prolong(&mut self, run: &Shared, now_us: u64) -> Option<Postponement> {
+    pub(super) fn prolong(&mut self, run: &mut Shared, now_us: u64) -> Option<Postponement> {
         let postponement = self.outage.as_mut()?.prolong(now_us, &run.allowed)?;
         if self.due_us + 1 >= self.last_end_us {
             self.due_us += postponement.by_us;
         }
         self.last_end_us += postponement.by_us;
+        run.limit.prolong(now_us, self.last_end_us);
         Some(postponement)
     }
 
@@ -459,6 +462,13 @@ impl CaseLane {
 
         rounds.extend(round.clock_jump(&rounds[rounds.len() - 1]));
 
+        let rounds = Vec::from_iter(rounds.into_iter().map(|it| delayed(it, begin_us)));
+        let Some(deadline_us) = run.limit.admit(&rounds, &run.allowed) else {
+            self.outage = None;
+            self.advance(begin_us, 2 * AHEAD_US, run);
+            return Vec::new();
+        };
+
         if let Some((_, first)) = rounds[0].first() {
             debug!(target: NEMESIS, at_us = begin_us, duration_us, ?start, ?role, ?length, "plan: {first}");
             if !start.needs_call() && first.clone().possible(context).is_some() {
@@ -466,9 +476,8 @@ impl CaseLane {
             }
         }
 
-        let rounds = Vec::from_iter(rounds.into_iter().map(|it| delayed(it, begin_us)));
         self.outage = if awaits_failover && !start.needs_call() {
-            Outage::of(&rounds, begin_us, run.lengths.scale_us)
+            Outage::of(&rounds, begin_us, deadline_us, run.lengths.scale_us)
         } else {
             None
         };

@@ -10,7 +10,7 @@
 //! | `allowed`, `timers`, `fault_types` | list the faults that a test allows |
 //! | `profiles` | has the probabilities of an audit's search |
 //! | `cases` | chooses the combination of kind, shape, target, length and trigger that has been tried least |
-//! | `case_lane`, `chase`, `lengths`, `rounds`, `outage` | turn that into a trigger and faults |
+//! | `case_lane`, `chase`, `lengths`, `rounds`, `outage`, `outage_limit` | turn that into a trigger and faults |
 //! | `overlap` | runs the lanes of a seed |
 
 mod allowed;
@@ -21,6 +21,7 @@ mod chase;
 mod fault_types;
 mod lengths;
 mod outage;
+mod outage_limit;
 mod overlap;
 mod profiles;
 mod rounds;

@@ -24,6 +24,7 @@ pub(crate) struct Postponement {
 #[derive(Clone, Debug)]
 pub(super) struct Outage {
     begin_us: u64,
+    deadline_us: u64,
     scale_us: u64,
     /// The events that end it, in order.
     ends: Plan,
@@ -32,12 +33,18 @@ pub(super) struct Outage {
 
 impl Outage {
     /// Returns the outage of some rounds, unless it is too short for a failover.
-    pub(super) fn of(rounds: &[Plan], begin_us: u64, scale_us: u64) -> Option<Self> {
+    pub(super) fn of(
+        rounds: &[Plan],
+        begin_us: u64,
+        deadline_us: u64,
+        scale_us: u64,
+    ) -> Option<Self> {
         let mut ends = rounds.concat();
         ends.retain(|it| it.0 >= begin_us + scale_us);
         ends.sort_by_key(|it| it.0);
         (!ends.is_empty()).then_some(Self {
             begin_us,
+            deadline_us,
             scale_us,
             ends,
             updates: 0,
@@ -54,7 +61,10 @@ impl Outage {
         let by_us = self.scale_us / 4;
         let latest_us = self.begin_us + allowed.limited(SCALES_MAX * self.scale_us, self.begin_us);
         let is_ending = (now_us + LEAD_US / 2..now_us + LEAD_US).contains(&self.ends.first()?.0);
-        if !is_ending || self.updates >= UPDATES || self.ends.last()?.0 + by_us > latest_us {
+        if !is_ending
+            || self.updates >= UPDATES
+            || self.ends.last()?.0 + by_us > latest_us.min(self.deadline_us)
+        {
             return None;
         }
 
@@ -75,7 +85,8 @@ mod tests {
     fn an_outage_waits_for_updates_but_not_forever() {
         let end_ms = |serves_from_ms: u64| {
             let allowed = AllowedFaults::timed(Vec::new(), 3, 0, u64::MAX);
-            let mut outage = Outage::of(&[vec![(1_250_000, Fault::Heal)]], 0, 1_000_000).unwrap();
+            let mut outage =
+                Outage::of(&[vec![(1_250_000, Fault::Heal)]], 0, u64::MAX, 1_000_000).unwrap();
             for now_ms in (0..5_000).step_by(20) {
                 if now_ms >= serves_from_ms {
                     outage.note_update(1_000 * now_ms);

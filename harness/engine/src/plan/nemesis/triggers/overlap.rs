@@ -22,6 +22,7 @@ use super::cases::{Cases, Length, Mix};
 use super::fault_types::FaultType;
 use super::lengths::Lengths;
 use super::outage::Postponement;
+use super::outage_limit::OutageLimit;
 use super::profiles::{AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::context::NemesisContext;
@@ -99,6 +100,7 @@ impl OverlappingLanes {
                 .then_some(now_us.max(scale_us) + scale_us),
             run: Shared {
                 lengths: Lengths::new(&allowed, scale_us, seed, &mut rng),
+                limit: OutageLimit::default(),
                 losses: rng.subset(allowed.losses()),
                 only: has_one_target.then(|| NodeId::from_index(turn % allowed.nodes)),
                 missing: Vec::new(),
@@ -232,7 +234,7 @@ impl OverlappingLanes {
         }
         self.lanes
             .iter_mut()
-            .filter_map(|it| it.prolong(&self.run, now_us))
+            .filter_map(|it| it.prolong(&mut self.run, now_us))
             .collect()
     }
 
@@ -256,8 +258,15 @@ impl OverlappingLanes {
                 lane.branch(Stream::CASES.of(seed).fork(number), now_us);
             }
         } else {
-            *self = Self::new(self.run.allowed.clone(), seed, now_us);
+            self.redraw(seed, now_us);
         }
+    }
+
+    /// Replaces the lanes. The outages of the old ones still count.
+    fn redraw(&mut self, seed: u64, now_us: u64) {
+        let limit = std::mem::take(&mut self.run.limit);
+        *self = Self::new(self.run.allowed.clone(), seed, now_us);
+        self.run.limit = limit;
     }
 
     /// Plans the timed rounds that begin soon, with their times since the start.
@@ -291,12 +300,18 @@ impl OverlappingLanes {
                 .filter(|it| context.up.contains(it) && !context.paused.contains(it)),
         );
         let node = *running.get(self.run.rng.index(running.len()))?;
-        let fault = self.run.missing.pop()?;
+        let fault = *self.run.missing.last()?;
         let round = self
             .run
             .round(&fault, node, Length::ShortTimer, context)
             .plan(&fault);
-        Some(delayed(round, context.time_us + 1))
+        let round = delayed(round, context.time_us + 1);
+
+        self.run
+            .limit
+            .admit(std::slice::from_ref(&round), &self.run.allowed)?;
+        self.run.missing.pop();
+        Some(round)
     }
 
     /// Keeps a slow network slow, in rounds that are no longer than any other fault may be.
@@ -323,7 +338,7 @@ impl OverlappingLanes {
     pub(crate) fn triggers(&mut self, now_us: u64) -> Vec<CallTrigger> {
         if self.gives_up_us.is_some_and(|at_us| at_us <= now_us) {
             self.run.allowed.can_race = false;
-            *self = Self::new(self.run.allowed.clone(), self.seed, now_us);
+            self.redraw(self.seed, now_us);
         }
 
         if !std::mem::replace(&mut self.has_begun, true) {

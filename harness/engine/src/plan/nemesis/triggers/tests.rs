@@ -147,6 +147,28 @@ fn faults_keep_to_the_limits_of_the_test() {
 }
 
 #[test]
+fn consecutive_outages_of_a_node_count_as_one() {
+    let allowed = AllowedFaults {
+        longest_us: SECOND,
+        ..allowed("partition:one", 3)
+    };
+    for seed in 0..32 {
+        let faults = run(&allowed, seed);
+        assert!(faults.len() > 2, "seed {seed}");
+
+        let changes = Vec::from_iter(
+            faults
+                .chunk_by(|one, next| one.1 == next.1)
+                .map(|it| it[0].clone()),
+        );
+        assert!(
+            longest_outage_us(&changes) <= SECOND + 10_000,
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
 fn each_named_family_occurs_in_each_run() {
     let allowed = AllowedFaults {
         needs_all: true,
