@@ -105,7 +105,7 @@ impl Unmet {
             Obligation::FinalOperations => {
                 "no operation succeeded after the faults: give the workload more operations, or final ones".to_owned()
             }
-            Obligation::AfterRestart { .. } => format!("no {names} succeeded at a node after its restart: see the logs, or raise --fault-interval"),
+            Obligation::AfterRestart { .. } => format!("no {names} succeeded at a node after its restart: see the logs, or raise --time-limit"),
             Obligation::ExitStatus { .. } => {
                 format!("the exit status of {names} was never seen, so a crash could go unnoticed: see its log")
             }
