@@ -33,6 +33,7 @@ use crate::plan::affinity::Affinity;
 use crate::plan::script::Script;
 use crate::plan::script::parts::Part;
 use crate::run::events::Odds;
+use crate::run::fault_coverage::longest_outage_us;
 use crate::subject::shrinking::{LesserRun, Shrinking};
 use crate::subject::{Attempt, Scripted};
 use crate::util::deadline::Deadline;
@@ -327,15 +328,16 @@ impl Shrinker<'_> {
             return None;
         }
 
+        // The subject may not tolerate a longer outage than the original run had.
+        let longest_us = longest_outage_us(&trials.script.faults);
+        let script = |index: usize| {
+            base.with(&candidates[index])
+                .with_partitions_up_to(longest_us)
+        };
         let found = in_parallel(chosen.len(), self.stop, &|trial, cancelled| {
             let (index, variation) = chosen[trial];
             let shared_us = shared_us(best, &candidates[index]);
-            trials.failing(
-                &base.with(&candidates[index]),
-                variation,
-                shared_us,
-                cancelled,
-            )
+            trials.failing(&script(index), variation, shared_us, cancelled)
         });
 
         // Cancelled runs are not counted, so the count is the same on every machine.
@@ -360,7 +362,7 @@ impl Shrinker<'_> {
             Failing {
                 parts,
                 run: Some(run),
-                script: base.with(&candidates[index]),
+                script: script(index),
             },
         ))
     }

@@ -219,6 +219,23 @@ impl Script {
         script
     }
 
+    /// Heals each partition after at most this time. Without the partition that replaced it, one would last until the
+    /// end of that.
+    pub(crate) fn with_partitions_up_to(mut self, longest_us: u64) -> Self {
+        let mut changes = self.faults.clone();
+        changes.retain(|it| matches!(it.1, Fault::Partition(_) | Fault::Heal));
+
+        for pair in changes.windows(2) {
+            if let [(begin_us, Fault::Partition(_)), (end_us, _)] = pair
+                && end_us - begin_us > longest_us
+            {
+                self.faults.push((begin_us + longest_us, Fault::Heal));
+            }
+        }
+        self.faults.sort_by_key(|it| it.0);
+        self
+    }
+
     /// Removes the holds, and returns each with the faults that are aimed at its call.
     pub fn take_holds(&mut self) -> Vec<(Hold, Vec<(u64, Fault)>)> {
         let (mut holds, mut others) = (Vec::new(), Vec::new());
@@ -285,6 +302,23 @@ mod tests {
         let second = script.with(&script.parts()[1..]);
 
         assert_eq!(second.faults, pause(1, &[1]));
+    }
+
+    #[test]
+    fn a_partition_does_not_inherit_the_time_of_a_removed_one() {
+        let cut = || Fault::Partition(Grudge::default());
+        let script = Script {
+            faults: vec![(100, cut()), (300, cut()), (500, Fault::Heal)],
+            ..Script::default()
+        };
+
+        let first = script.with(&script.parts()[..1]).with_partitions_up_to(200);
+
+        assert_eq!(first.parts()[0].end_us(), 300);
+        assert_eq!(
+            script.clone().with_partitions_up_to(200).faults,
+            script.faults
+        );
     }
 
     #[test]
