@@ -136,3 +136,18 @@ fn a_minimal_counterexample_is_shown_with_the_writer_of_the_wrong_value() {
 "#;
     Place::with("race.jsonl", history).run_all("1 check race.jsonl --model kv => cas x [5 6]");
 }
+
+#[test]
+fn the_writer_is_also_shown_for_an_earlier_read_and_for_another_key() {
+    let history = r#"{"process":1,"type":"invoke","f":"write","key":"x","value":5}
+{"process":2,"type":"invoke","f":"read","key":"x"}
+{"process":2,"type":"ok","f":"read","key":"x","value":5}
+{"process":3,"type":"invoke","f":"read","key":"x"}
+{"process":3,"type":"ok","f":"read","key":"x","value":null}
+{"process":1,"type":"ok","f":"write","key":"x","value":5}
+"#;
+    let misplaced = history.replace(r#""read","key":"x""#, r#""read","key":"y""#);
+    for history in [history, &misplaced] {
+        Place::with("h.jsonl", history).run_all("1 check h.jsonl --model kv => write x 5");
+    }
+}

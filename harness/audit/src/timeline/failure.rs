@@ -61,8 +61,9 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
             failure = failure.or(last);
         }
     } else {
-        let mut operations = BTreeSet::from_iter(involved(&run.history, &run.verdict));
-        operations.extend(anomaly.sources(&run.history));
+        let involved = involved(&run.history, &run.verdict);
+        let mut operations = BTreeSet::from_iter(anomaly.sources(&run.history, &involved));
+        operations.extend(involved);
         for (index, event) in events.iter().enumerate() {
             let request = invocation(events, event);
             if request.is_some_and(|invoked| operations.contains(&invoked)) {

@@ -17,6 +17,9 @@ use crate::judge::LIVENESS;
 use crate::judge::culprits::{culprits, wrong_answer};
 use crate::judge::incident::Incident;
 
+/// The most operations of a counterexample whose sources are looked up.
+const OBSERVERS_MAX: usize = 8;
+
 /// The kind of a failure.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Anomaly {
@@ -166,19 +169,31 @@ impl Anomaly {
         }
     }
 
-    /// Returns the updates whose values the wrong operation has observed, also if they failed or began too late. A
-    /// counterexample is complete without them, but a reader needs them.
-    pub fn sources(&self, history: &History) -> Vec<usize> {
-        let Some(observer) = self.wrong_operation().and_then(|it| history.operation(it)) else {
+    /// Returns the updates whose values the operations of the counterexample have observed. For the wrong one, these
+    /// may have failed or begun too late. A counterexample is complete without them, but a reader needs them.
+    pub fn sources(&self, history: &History, counterexample: &[usize]) -> Vec<usize> {
+        let Some(wrong) = self.wrong_operation().and_then(|it| history.operation(it)) else {
             return Vec::new();
         };
 
         let mut sources = match self {
-            Self::Contradiction { .. } => reads::impossible_sources(history, &observer),
+            Self::Contradiction { .. } => reads::impossible_sources(history, &wrong),
             Self::StaleRead { .. } | Self::ContradictoryReads { .. } => Vec::new(),
+            Self::UnwrittenValue { value, .. } => {
+                return Vec::from_iter(reads::first_writer(history, value).map(|it| it.invoked));
+            }
             _ => return Vec::new(),
         };
-        sources.extend(reads::last_writer(history, &observer));
+
+        let others = counterexample
+            .iter()
+            .rev()
+            .take(OBSERVERS_MAX)
+            .filter_map(|it| history.operation(*it));
+        for observer in [wrong].into_iter().chain(others) {
+            let writer = reads::last_writer(history, &observer);
+            sources.extend(writer.filter(|it| !sources.contains(it)));
+        }
         sources
     }
 

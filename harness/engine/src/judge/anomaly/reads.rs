@@ -213,6 +213,13 @@ pub(super) fn last_writer(history: &History, observer: &Operation) -> Option<usi
     writers.last().map(|it| it.invoked)
 }
 
+/// Returns the first update that writes a value, to any key.
+pub(super) fn first_writer(history: &History, value: &Value) -> Option<Operation> {
+    history
+        .operations()
+        .find(|it| written(history, it).as_ref() == Some(value))
+}
+
 /// Returns the updates that an operation has observed, although they failed or began only after it had completed.
 pub(super) fn impossible_sources(history: &History, observer: &Operation) -> Vec<usize> {
     let seen = observed(history, observer);
@@ -273,10 +280,7 @@ pub(super) fn unwritten(history: &History, core: &Core) -> Option<Anomaly> {
         .into_iter()
         .find(|value| !value.is_nil() && !values.contains(value))?;
 
-    let other_key = history
-        .operations()
-        .find(|other| written(history, other).as_ref() == Some(&value))
-        .map(|other| history.value(other.key));
+    let other_key = first_writer(history, &value).map(|other| history.value(other.key));
     Some(Anomaly::UnwrittenValue {
         read: only,
         value,

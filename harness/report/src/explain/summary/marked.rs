@@ -42,7 +42,7 @@ impl MarkedOperations {
         let mut all = culprits(history, counterexample);
         let anomaly = Anomaly::of(history, verdict);
         let reads_differ = matches!(anomaly, Some(Anomaly::ContradictoryReads { .. }));
-        let mut sources = anomaly.map_or_else(Vec::new, |it| it.sources(history));
+        let mut sources = anomaly.map_or_else(Vec::new, |it| it.sources(history, &all));
         // The steps of a failure end with the wrong answer.
         sources
             .retain(|it| !all.contains(it) && Some(*it) < wrong.and_then(|wrong| wrong.returned));
