@@ -68,7 +68,7 @@ pub(crate) struct Args {
     search: OnOff,
 
     /// Start no new attempt after this much wall time, and report the smallest run so far
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
+    #[arg(long, alias = "shrink-budget", value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
     budget: Duration,
 
     /// Maximum states of each search
