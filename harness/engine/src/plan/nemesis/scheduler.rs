@@ -254,7 +254,14 @@ impl Nemesis {
             return;
         }
         if let Some((from_us, Fault::Partition(_))) = round.first() {
-            plan.retain(|(at_us, fault)| *fault != Fault::Heal || at_us <= from_us);
+            // Overlapping lanes plan ahead, and a partition that has not begun yet still needs its end.
+            let is_ahead = |(at_us, fault): &&(u64, Fault)| {
+                self.overlapping.is_some()
+                    && at_us > from_us
+                    && matches!(fault, Fault::Partition(_))
+            };
+            let replaced = from_us + 1..=plan.iter().find(is_ahead).map_or(u64::MAX, |it| it.0);
+            plan.retain(|(at_us, fault)| *fault != Fault::Heal || !replaced.contains(at_us));
         }
         plan.extend(round);
         plan.make_contiguous().sort_by_key(|(at_us, _)| *at_us);
