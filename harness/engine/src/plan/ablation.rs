@@ -21,8 +21,6 @@ pub enum Technique {
     Depth,
     /// Faults have other shapes than one node or all
     Shapes,
-    /// The least tried combinations are preferred
-    LeastTried,
     /// Faults last as long as the programs' timers
     Timers,
     /// Updates are read back at the other nodes

@@ -297,7 +297,7 @@ impl WarmRun {
         faults.recovery_us = profile.recovery_us.unwrap_or_default();
 
         if self.options.may_extend {
-            let doublings = faults.earlier_seeds(seed).len().trailing_ones();
+            let doublings = faults.turn(seed).trailing_ones();
             let affordable_us =
                 (affordable_us(&self.warm_up.profile) << doublings).min(Timers::EXTENSION_MAX_US);
             faults.timers.extension_us = affordable_us + faults.timers.stated_wait_us();

@@ -170,7 +170,7 @@ impl CaseLane {
 
     /// Draws the current trigger and all later cases anew.
     pub(super) fn branch(&mut self, rng: Draw, now_us: u64) {
-        self.cases.begin_run(rng);
+        self.cases.reseed(rng);
         if self.armed.take().is_some() {
             self.due_us = now_us;
         }

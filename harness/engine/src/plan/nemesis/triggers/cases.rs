@@ -1,24 +1,20 @@
-//! Describes a fault by a few dimensions, and prefers the combinations that have been tried least.
+//! Describes a fault by a few dimensions, and draws each of them by the weights of a profile.
 //!
-//! For example, a lane has isolated the leader twice, for a failover each, and has killed a follower briefly. Its next
-//! partition is then likely to be one-way, and its next isolation to be a long one of a follower, during a crash.
-
-use std::collections::BTreeMap;
-use std::hash::Hash;
+//! For example, one case is a partition (kind) that is one-way (shape), hits the leader (role) as the last fault ends
+//! (start), and lasts for a failover (length).
 
 use tribunal_core::draw::Draw;
-use tribunal_histories::Digest;
 
 use super::allowed::AllowedFaults;
 use super::fault_types::{FaultType, Kind};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::shape::Shape;
 
-/// The number of rare calls in a failover or a recovery that take turns as triggers.
+/// The number of rare calls in a failover or a recovery that can be a trigger.
 const ORDINALS: u64 = 9;
 
 /// The trigger of a fault. *Last* refers to the previous fault of the same lane.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Start {
     /// Clients have succeeded since the last fault ended. A crash then waits for one of the next calls of its target.
     Progress,
@@ -55,7 +51,7 @@ impl Start {
 }
 
 /// The target of a fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
     Leader,
     Follower,
@@ -67,7 +63,7 @@ pub(super) enum Role {
 }
 
 /// The duration of a fault. The time scale is that of a failover.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Length {
     Instant,
     /// Too short for a failover.
@@ -121,9 +117,8 @@ pub(super) struct Cases {
     has_timed: bool,
     has_aimed: bool,
     drawn: usize,
-    /// The position of the last case's type.
-    previous: Option<usize>,
-    tally: Tally,
+    previous: Option<FaultType>,
+    rng: Draw,
 }
 
 impl Cases {
@@ -140,33 +135,24 @@ impl Cases {
             has_aimed: allowed.has_aimed,
             drawn: 0,
             previous: None,
-            tally: Tally {
-                counts: BTreeMap::new(),
-                is_used: allowed.uses(Technique::LeastTried),
-                rng,
-            },
+            rng,
         }
     }
 
-    /// Begins the cases of another run. The earlier ones still count as tried.
-    pub(super) fn begin_run(&mut self, rng: Draw) {
-        (self.drawn, self.previous, self.tally.rng) = (0, None, rng);
+    /// Begins again with other random numbers.
+    pub(super) fn reseed(&mut self, rng: Draw) {
+        (self.drawn, self.previous, self.rng) = (0, None, rng);
     }
 
     /// Returns the next case, or `None` if the selection allows none of its mix.
     pub(super) fn next(&mut self) -> Option<Case> {
         let mix = &self.mixes[self.drawn % self.mixes.len()];
-        let before = self.previous.map(|it| self.types[it].kind);
-        let index = match self.previous {
-            Some(index)
-                if self.types[index].shape() != Some(Shape::All)
-                    && self.tally.rng.chance(mix.repeat_ppm) =>
-            {
-                index
+        let fault = match self.previous {
+            Some(last) if last.shape() != Some(Shape::All) && self.rng.chance(mix.repeat_ppm) => {
+                last
             }
-            _ => self.next_type(mix, before)?,
+            _ => self.next_type(mix)?,
         };
-        let fault = self.types[index];
 
         let mut starts = mix.starts.to_vec();
         starts.retain(|it| {
@@ -176,121 +162,37 @@ impl Cases {
                 self.has_timed
             }
         });
-        let of_type = |dimension: &str| key((dimension, index));
-        let start = self.tally.least_tried(
-            &starts,
-            &[of_type("start"), key(("start after", before, fault.kind))],
-        )?;
-        let role = self
-            .tally
-            .least_tried(mix.roles, &[of_type("role"), key(("role at", start))])?;
-        let length = self.tally.least_tried(
-            mix.lengths,
-            &[
-                of_type("length").then(&role),
-                key(("length of", fault.kind)),
-            ],
-        )?;
-        let ordinals = Vec::from_iter((0..ORDINALS).map(|it| (it, 1)));
-        let ordinal = self
-            .tally
-            .least_tried(&ordinals, &[key(("ordinal", start, fault.kind))])?;
-
-        self.drawn += 1;
-        self.previous = Some(index);
-        Some(Case {
+        let case = Case {
             mix,
             fault,
-            start,
-            role,
-            length,
-            ordinal,
-        })
+            start: self.pick(&starts)?,
+            role: self.pick(mix.roles)?,
+            length: self.pick(mix.lengths)?,
+            ordinal: self.rng.below(ORDINALS),
+        };
+
+        self.drawn += 1;
+        self.previous = Some(fault);
+        Some(case)
     }
 
-    fn next_type(&mut self, mix: &Mix, before: Option<Kind>) -> Option<usize> {
-        let mut kinds = mix.kinds.to_vec();
-        kinds.retain(|(kind, _)| self.types.iter().any(|it| it.kind == *kind));
-        let step = self.drawn % self.mixes.len();
-        let kind = self.tally.least_tried(
-            &kinds,
-            &[key(("kind", step)), key(("kind after", step, before))],
-        )?;
-
-        let types = self.types.iter().enumerate().filter(|(_, it)| {
-            it.kind == kind
-                && it
-                    .shape()
-                    .is_none_or(|shape| !mix.excluded.contains(&shape))
+    fn next_type(&mut self, mix: &Mix) -> Option<FaultType> {
+        let mut types = Vec::from_iter(self.types.iter().map(|it| (*it, it.weight)));
+        types.retain(|(it, _)| {
+            it.shape()
+                .is_none_or(|shape| !mix.excluded.contains(&shape))
         });
-        let types = Vec::from_iter(types.map(|(index, it)| (index, it.weight)));
-        self.tally.least_tried(&types, &[key(("type", step))])
+
+        let mut kinds = mix.kinds.to_vec();
+        kinds.retain(|(kind, _)| types.iter().any(|it| it.0.kind == *kind));
+        let kind = self.pick(&kinds)?;
+
+        types.retain(|it| it.0.kind == kind);
+        self.pick(&types)
     }
-}
 
-fn key(value: impl Hash) -> Digest {
-    Digest(0).then(&value)
-}
-
-/// The resolution of the random fraction that is added to a count.
-const FRACTIONS: u64 = 1 << 16;
-
-/// Counts how often each option has been chosen in each context.
-#[derive(Clone, Debug)]
-struct Tally {
-    counts: BTreeMap<u64, u64>,
-    /// False in an ablation: choices are independent.
-    is_used: bool,
-    rng: Draw,
-}
-
-impl Tally {
-    /// Picks the option that is furthest behind its weight in these contexts.
-    fn least_tried<T: Copy + Hash>(
-        &mut self,
-        options: &[(T, u32)],
-        contexts: &[Digest],
-    ) -> Option<T> {
-        if !self.is_used && !options.is_empty() {
-            let weights = Vec::from_iter(options.iter().map(|it| it.1));
-            return Some(options[self.rng.weighted(&weights)].0);
-        }
-
-        let keys = |option: T| contexts.iter().map(move |it| it.then(&option).0);
-        let (option, _) = *options.iter().min_by_key(|(option, weight)| {
-            let count: u64 = keys(*option).filter_map(|it| self.counts.get(&it)).sum();
-            // The lower limit makes the options with high weights come first.
-            let fraction = self.rng.between(FRACTIONS / 4, FRACTIONS - 1) * contexts.len() as u64;
-            (count * FRACTIONS + fraction) / u64::from(*weight)
-        })?;
-
-        for key in keys(option) {
-            *self.counts.entry(key).or_default() += 1;
-        }
-        Some(option)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::stream::Stream;
-
-    #[test]
-    fn a_few_choices_already_follow_the_weights() {
-        for seed in 0..50 {
-            let mut tally = Tally {
-                counts: BTreeMap::new(),
-                is_used: true,
-                rng: Stream::CASES.of(seed),
-            };
-            let mut counts = [0; 3];
-            for _ in 0..8 {
-                counts[tally
-                    .least_tried(&[(0, 5), (1, 2), (2, 1)], &[key(0)])
-                    .unwrap()] += 1;
-            }
-            assert_eq!(counts, [5, 2, 1]);
-        }
+    fn pick<T: Copy>(&mut self, options: &[(T, u32)]) -> Option<T> {
+        let weights = Vec::from_iter(options.iter().map(|it| it.1));
+        (!options.is_empty()).then(|| options[self.rng.weighted(&weights)].0)
     }
 }

@@ -11,7 +11,7 @@ use crate::plan::nemesis::own::STOP;
 use crate::plan::nemesis::shape::Shape;
 
 /// A group of faults with a similar effect. It keeps its share of a run, however many families belong to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Partition,
     Pause,

@@ -9,7 +9,7 @@
 //! | `calls` | describes the system calls that trigger faults |
 //! | `allowed`, `timers`, `fault_types` | list the faults that a test allows |
 //! | `profiles` | has the probabilities of an audit's search |
-//! | `cases` | chooses the combination of kind, shape, target, length and trigger that has been tried least |
+//! | `cases` | draws the kind, shape, target, length and trigger of a fault |
 //! | `case_lane`, `chase`, `lengths`, `rounds`, `outage`, `outage_limit` | turn that into a trigger and faults |
 //! | `overlap` | runs the lanes of a seed |
 

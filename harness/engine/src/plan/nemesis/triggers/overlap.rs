@@ -34,9 +34,6 @@ use crate::plan::nemesis::shape::Shape;
 use crate::plan::stream::Stream;
 use crate::util::log::NEMESIS;
 
-/// The number of faults that a lane is assumed to have had in each earlier run.
-const CASES_PER_RUN: usize = 6;
-
 /// The bit of a branch's seed that makes it draw new lanes.
 const NEW_LANES_BIT: u64 = 1 << 8;
 
@@ -85,7 +82,7 @@ impl OverlappingLanes {
 
         let has_one_target =
             allowed.topology == Topology::Services && rng.chance(profile.one_service_ppm);
-        let turn = allowed.earlier_seeds(seed).len();
+        let turn = allowed.turn(seed);
         let mut lanes = Self {
             seed,
             profile,
@@ -152,19 +149,10 @@ impl OverlappingLanes {
         }
     }
 
-    /// Adds a lane, if the selection has faults for it. It first draws the cases of the earlier runs again, and so knows
-    /// what these have tried, although a run depends only on its seed.
+    /// Adds a lane, if the selection has faults for it.
     fn add_lane(&mut self, mixes: &'static [Mix], types: &[FaultType], begin_us: u64) {
-        let rng = |seed| Stream::CASES.of(seed).fork(self.lanes.len() as u64);
-        let mut cases = Cases::new(mixes, types.to_vec(), &self.run.allowed, rng(self.seed));
-        for seed in self.run.allowed.earlier_seeds(self.seed) {
-            cases.begin_run(rng(seed));
-            for _ in 0..CASES_PER_RUN {
-                cases.next();
-            }
-        }
-
-        cases.begin_run(rng(self.seed));
+        let rng = Stream::CASES.of(self.seed).fork(self.lanes.len() as u64);
+        let cases = Cases::new(mixes, types.to_vec(), &self.run.allowed, rng);
         self.lanes
             .extend(CaseLane::new(cases, begin_us, &mut self.run));
     }

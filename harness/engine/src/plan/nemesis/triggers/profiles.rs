@@ -71,13 +71,13 @@ impl AllowedFaults {
             && mixes.iter().all(|_| cases.next().is_some())
     }
 
-    /// Returns the seeds shortly before this one that have the same profile.
-    pub(crate) fn earlier_seeds(&self, seed: u64) -> Vec<u64> {
+    /// Counts the seeds shortly before this one that have the same profile.
+    pub(crate) fn turn(&self, seed: u64) -> usize {
         let name = self.wanted_profile(seed).name;
         let earlier = seed - seed % SEEDS_PER_BLOCK..seed;
         earlier
             .filter(|it| self.wanted_profile(*it).name == name)
-            .collect()
+            .count()
     }
 }
 
