@@ -400,7 +400,7 @@ impl Shrinker<'_> {
         if self.trials.subject.has_real_programs()
             && let Some(anomaly) = Anomaly::of(history, verdict)
         {
-            involved.extend(anomaly.sources(history, &involved));
+            involved.extend(anomaly.sources(history, &[]));
         }
         let ends = involved
             .iter()
