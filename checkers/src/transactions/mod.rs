@@ -17,6 +17,7 @@ mod guesses;
 mod objects;
 pub(crate) mod plain;
 mod precedence;
+mod ranks;
 mod reach;
 mod report;
 mod serial;
@@ -32,6 +33,8 @@ use crate::entry::CheckerEntry;
 use objects::{LIST_OPERATIONS, Objects, REGISTER_OPERATIONS};
 pub use objects::{LISTS, REGISTERS};
 use report::check;
+#[doc(hidden)]
+pub use report::strongest_levels;
 
 /// Isolation levels: their names, which level implies which, and the order of transactions that must be kept.
 pub mod level {

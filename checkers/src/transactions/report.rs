@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cell::OnceCell;
 
-use tribunal_histories::{History, Process, Value};
+use tribunal_histories::{History, Value};
 
 use super::anomaly::Explained;
 use super::excerpt::Excerpt;
@@ -11,7 +11,8 @@ use super::explanation::{explain, lost_update};
 use super::graph::TxnId;
 use super::objects::{LIST_OPERATIONS, LISTS, Objects, REGISTER_OPERATIONS, REGISTERS};
 use super::precedence::{Point, PrecedenceEdges};
-use super::serial::{self, SerialOrder};
+use super::ranks::ranks;
+use super::serial;
 use super::store::{self, CommittedStore, NotJudged};
 use super::strong::{self, Cases, LevelOutcome};
 use super::suspects::suspects;
@@ -50,6 +51,25 @@ pub(super) fn check(
         }
         Err(why) => Ok(not_judged(name, &why)),
     }
+}
+
+/// Returns the strongest levels that hold in a history with real-time order. Returns `None` if `model` is not one of
+/// transactions, or cannot judge the history.
+#[doc(hidden)]
+pub fn strongest_levels(history: &History, model: &str, stop: Stop<'_>) -> Option<Vec<Isolation>> {
+    let objects = match model {
+        LISTS => Objects::Lists,
+        REGISTERS => Objects::Registers,
+        _ => return None,
+    };
+    let store = store::read(history, objects, &Value::Nil, stop).ok()?;
+    if store.txns.is_empty() {
+        return None;
+    }
+
+    let mut levels = Levels::new(history, &store, objects, Precedence::RealTime, stop);
+    levels.judge_all();
+    (!stop()).then(|| levels.strongest_held())
 }
 
 /// Returns the verdict for a history whose transactions could not be parsed.
@@ -564,29 +584,4 @@ impl<'a> Levels<'a> {
             LevelOutcome::Undecided(_) => None,
         }
     }
-}
-
-/// Estimates when each transaction committed. Without times, the estimate is how far its session had come.
-fn ranks(store: &CommittedStore, executed: Option<&SerialOrder>) -> Vec<u64> {
-    if let Some(SerialOrder { order, .. }) = executed {
-        let mut ranks = vec![0; order.len()];
-        for (rank, txn) in (0..).zip(order) {
-            ranks[*txn as usize] = rank;
-        }
-        return ranks;
-    }
-
-    let mut lengths: rustc_hash::FxHashMap<Process, u64> = rustc_hash::FxHashMap::default();
-    for txn in &store.txns {
-        *lengths.entry(txn.process).or_default() += 1;
-    }
-
-    let mut done: rustc_hash::FxHashMap<Process, u64> = rustc_hash::FxHashMap::default();
-    let ranks = store.txns.iter().map(|txn| {
-        let done = done.entry(txn.process).or_default();
-        *done += 1;
-        // Without times, two sessions with 10 and 1,000 transactions are assumed to have begun and ended together.
-        (*done << 32) / lengths[&txn.process]
-    });
-    ranks.collect()
 }
