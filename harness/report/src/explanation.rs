@@ -14,7 +14,7 @@ use tribunal_histories::History;
 
 use crate::explain::{Difference, FailureSummary};
 use crate::report::Fact;
-use crate::{sentences, table};
+use crate::{sentences, sql, table};
 
 /// How many rows the table of a finding has at most. The last ones matter most.
 const ROWS_MAX: usize = 60;
@@ -218,6 +218,12 @@ impl<'a> Explanation<'a> {
     /// Returns what happened, in a sentence.
     pub fn headline(&self) -> &str {
         &self.summary.headline.what
+    }
+
+    /// Returns the SQL of the counterexample, with one statement on each line.
+    pub fn sql(&self) -> Vec<String> {
+        let statements = self.timeline.iter().flat_map(|it| &it.0.statements);
+        statements.map(sql::line).collect()
     }
 
     /// Returns the context on one line.

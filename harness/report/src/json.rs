@@ -81,6 +81,13 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
     if let Some(coverage) = &evidence.events {
         json["protocol_events"] = json!(coverage);
     }
+    if let Some(levels) = &evidence.isolation {
+        json["isolation"] = json!({
+            "requested": levels.requested,
+            "promised": Vec::from_iter(levels.promised.all().iter().map(ToString::to_string)),
+            "satisfied": Vec::from_iter(levels.satisfied.iter().map(ToString::to_string)),
+        });
+    }
     if !evidence.assertions.is_empty() {
         json["assertions"] = json!(evidence.assertions);
     }
@@ -183,6 +190,7 @@ pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) 
         "headline": decisive(&finding.verdict).sentences.first().unwrap_or(&run.violated),
         "sentence": explanation.headline(),
         "because": Vec::from_iter(explanation.reasons.iter().chain(&explanation.details)),
+        "sql": explanation.sql(),
         "seed": run.seed,
         "digest": run.digest,
         "seeds": finding.seeds,

@@ -32,6 +32,7 @@ pub mod paragraph;
 pub mod progress;
 mod report;
 pub mod sentences;
+mod sql;
 pub mod summary;
 pub mod table;
 pub mod terminal;

@@ -25,6 +25,7 @@ pub use effects::effects;
 
 use crate::explanation::{Explanation, planted};
 use crate::report::{Checked, Fact, Report};
+use crate::sql;
 
 /// A sweep whose time was over after fewer runs has got almost nowhere.
 const FEW_RUNS: u64 = 10;
@@ -104,6 +105,9 @@ impl<'a> Report<'a> {
         if failures.is_empty() && omissions.any(|it| matches!(it, Omission::RealTime { .. })) {
             report.headline += "; fell back to real time";
         }
+
+        let isolation = conclusion.totals.evidence.isolation.as_deref();
+        report.facts.extend(isolation.map(sql::isolation));
 
         let skipped = conclusion
             .subjects
@@ -235,6 +239,12 @@ fn held(conclusion: &Conclusion) -> String {
     }
     if let Some(held) = coverage.and_then(events::held) {
         text += &format!("; {held}");
+    }
+    if subjects
+        .iter()
+        .any(|it| it.omissions.contains(&Omission::RunningDatabase))
+    {
+        text += "; no faults were injected, because the database was already running";
     }
     let accepted = conclusion.decision.accepted();
     if !accepted.is_empty() {

@@ -26,6 +26,9 @@ const COLUMNS_MIN: usize = 20;
 /// The width of the nodes' logs if that of the terminal is unknown.
 const LOGS_COLUMNS: usize = 120;
 
+/// Number of SQL statements shown without `--verbose`.
+const STATEMENTS_MAX: usize = 30;
+
 const RED: &str = "\x1b[31m";
 const RESET: &str = "\x1b[0m";
 
@@ -139,6 +142,30 @@ impl Writer {
         }
     }
 
+    fn sql(&mut self, statements: &[String]) {
+        if statements.is_empty() {
+            return;
+        }
+        self.gap();
+        self.paragraph(crate::sql::HEADING);
+
+        let limit = if self.is_verbose() {
+            usize::MAX
+        } else {
+            STATEMENTS_MAX
+        };
+        for statement in statements.iter().take(limit) {
+            self.lines.push(format!("    {}", escape::line(statement)));
+        }
+        if statements.len() > limit {
+            self.paragraph(&format!(
+                "{limit} of {} statements; the report has all",
+                statements.len()
+            ));
+        }
+        self.gap();
+    }
+
     /// Writes what follows the headline of a failure.
     fn failure(&mut self, failure: &Explanation<'_>, notes: &[String]) {
         self.paragraph(&failure.context_line());
@@ -170,6 +197,7 @@ impl Writer {
             .reasons
             .iter()
             .for_each(|reason| self.paragraph(reason));
+        self.sql(&failure.sql());
 
         if self.is_verbose() {
             failure

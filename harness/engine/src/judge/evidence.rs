@@ -5,6 +5,7 @@
 //! runs, and [`decide`](crate::conclude::decide) turns this omission into an unknown verdict.
 
 mod error_lines;
+mod isolation;
 mod omission;
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,7 @@ use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_histories::{SortedMap, SortedSet};
 
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
+pub use self::isolation::IsolationLevels;
 pub use self::omission::{Omission, SkippedCrash};
 use crate::judge::obligation::Counts;
 use crate::run::assertions::Assertions;
@@ -84,6 +86,9 @@ pub struct Evidence {
     /// The errors that nodes have printed.
     #[serde(default)]
     pub error_lines: ErrorLines,
+    /// The isolation levels of a SQL database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolation: Option<Box<IsolationLevels>>,
 }
 
 impl Evidence {
@@ -128,6 +133,11 @@ impl Evidence {
             (Some(sum), Some(events)) => sum.add(events),
             (sum @ None, events) => sum.clone_from(events),
             (Some(_), None) => {}
+        }
+        if let Some(levels) = &run.isolation {
+            self.isolation
+                .get_or_insert_with(|| levels.clone())
+                .add(levels);
         }
 
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.

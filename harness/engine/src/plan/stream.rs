@@ -29,6 +29,7 @@ impl Stream {
     pub const TEST_COMMANDS: Self = Self(Domain::Generator, u64::MAX, 0);
     pub const EXCERPT: Self = Self(Domain::Generator, u64::MAX, 20);
     pub const FIRST_COMMAND: Self = Self(Domain::Generator, u64::MAX, 1);
+    pub const STATEMENTS: Self = Self(Domain::Generator, u64::MAX, 21);
 
     /// Returns the beginning of this stream for a seed.
     pub fn of(self, seed: u64) -> Draw {

@@ -97,6 +97,7 @@ pub fn picture(summary: &FailureSummary, context: &str) -> String {
 /// clients saw.
 pub fn failure(failure: &Explanation<'_>) -> Markup {
     let (summary, headline) = (&failure.summary, failure.headline());
+    let sql = failure.sql();
     let commands: Vec<&Fact> = failure.links.iter().chain(&failure.more_links).collect();
     html! {
         article id=(failure.id) {
@@ -107,6 +108,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
             @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }
             @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }
             (because(&[&failure.reasons[..], &failure.details].concat()))
+            @if !sql.is_empty() { div.because { p { (crate::sql::HEADING) } pre { (sql.join("\n")) } } }
             @if let Some((events, key)) = &failure.timeline { (timeline::part(events, key)) (timeline::odds(events)) }
             @if !commands.is_empty() || !failure.files.is_empty() {
                 section.again {

@@ -54,6 +54,9 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::SignalNotSent { why } => format!("a node could not be killed or paused: {why}"),
         Omission::RealTime { why } => format!("the audit fell back to real time, which varies the timing less: {why}"),
         Omission::Loopback => "without network namespaces, faults affect only TCP: see `tribunal doctor`".to_owned(),
+        Omission::RunningDatabase => {
+            "crashes, partitions and power failures: they need a subject file that starts the database".to_owned()
+        }
         Omission::IoUringRefused => "a program asked for io_uring and ran without it: use --real-time to test that code".to_owned(),
         Omission::RdrandVisible { program } => {
             format!("{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` reports a difference")

@@ -57,6 +57,8 @@ pub enum Omission {
     IoUringRefused,
     /// Virtual time could not hide the random numbers of the processor from a program.
     RdrandVisible { program: String },
+    /// The database was already running, so no fault could be injected.
+    RunningDatabase,
     /// An option does not apply to this test.
     OptionUnused { option: String, why: String },
 
@@ -206,6 +208,7 @@ impl Omission {
             | Self::OperationRefused { .. }
             | Self::RealTime { .. }
             | Self::Loopback
+            | Self::RunningDatabase
             | Self::IoUringRefused
             | Self::RdrandVisible { .. }
             | Self::OptionUnused { .. }

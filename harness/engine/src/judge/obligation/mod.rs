@@ -55,6 +55,10 @@ pub enum Obligation {
     },
     /// A large value was read back.
     LargeValue,
+    /// An update began during another operation, and both succeeded.
+    Concurrency,
+    /// A replica answered a read.
+    ReplicaRead,
     /// A model or a checker reached a verdict.
     Checker { name: String },
     /// The assertions of the programs were read to the end.
@@ -161,6 +165,8 @@ impl Obligation {
             | Self::Workload { .. }
             | Self::Operation { .. }
             | Self::LargeValue
+            | Self::Concurrency
+            | Self::ReplicaRead
             | Self::AssertionsRead
             | Self::Assertion { .. }
             | Self::OutputProperty { .. }

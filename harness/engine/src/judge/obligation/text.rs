@@ -116,6 +116,10 @@ impl Unmet {
                 format!("no {names} succeeded, so workload {workload} proves nothing")
             }
             Obligation::Operation { .. } => format!("no {names} succeeded"),
+            Obligation::Concurrency => "no update overlapped another operation: raise --clients and --rate".to_owned(),
+            Obligation::ReplicaRead => {
+                "no replica answered a read: use a workload with reads, and check the errors in its history".to_owned()
+            }
             Obligation::LargeValue => {
                 "no large value was read back: only a search writes them, so run a longer one, or lower `value_bytes_max`".to_owned()
             }

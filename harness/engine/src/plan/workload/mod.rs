@@ -34,6 +34,8 @@ pub use entry::{Entry, Operations, Options, System, USUAL};
 pub use operations::retried;
 pub use probe::Probe;
 pub use transactions::TransactionShape;
+#[doc(hidden)]
+pub use transfers::{ACCOUNTS, OPENING_BALANCE};
 
 /// The generators for a run.
 #[derive(Clone)]

@@ -34,7 +34,11 @@ pub(super) const BANK: Entry = Entry {
     ..ENTRY
 };
 
-const ACCOUNTS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
+/// The names of the accounts.
+pub const ACCOUNTS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
+
+/// The balance of each account at the start.
+pub const OPENING_BALANCE: i64 = 100;
 
 /// The largest amount of a transfer. A few such transfers empty an account.
 const AMOUNT_MAX: u64 = 60;

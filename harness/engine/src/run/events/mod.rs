@@ -20,7 +20,7 @@ pub use odds::Odds;
 pub use snapshot::{NodeSnapshot, StepReport};
 pub use step_kind::StepKind;
 pub use story::{DOWN, NO_RETURN, Progress, Standing, Story, StoryStep};
-pub use timeline::{Event, GROUPS, Kind, TIMELINE_VERSION, Timeline, shape};
+pub use timeline::{Event, GROUPS, Kind, SqlStatement, TIMELINE_VERSION, Timeline, shape};
 pub use tribunal_core::CrashLoss;
 
 /// Returns the index of the lane with this name, and adds the lane if it is new.

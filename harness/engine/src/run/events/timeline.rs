@@ -41,6 +41,19 @@ pub struct Timeline {
     /// The failure rates of continuations of the run, in order of time. Empty if that was not measured.
     #[serde(skip)]
     pub odds: Vec<Odds>,
+    /// The SQL of the operations that show the failure, in the order in which it was sent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub statements: Vec<SqlStatement>,
+}
+
+/// A statement that the built-in client has sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SqlStatement {
+    /// The number of its transaction in the counterexample, from 1. `None` for the setup of the table and of sessions.
+    pub transaction: Option<usize>,
+    pub sql: String,
+    /// The rows or the error that it returned, and other facts about it.
+    pub remarks: Vec<String>,
 }
 
 /// Something that happened.
