@@ -140,13 +140,19 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
         .nth(1)
         .is_some_and(|first| first == tribunal_audit::server::CLIENT)
     {
+        use std::io::Write;
+
         use tribunal_audit::server::{CLIENT, Settings, run_client};
 
         let arguments: Vec<String> = std::env::args().skip(2).collect();
         let [file, workload, variables @ ..] = &arguments[..] else {
             anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
         };
-        run_client(&Settings::read(file, &[])?, workload, variables)?;
+        if let Err(error) = run_client(&Settings::read(file, &[])?, workload, variables) {
+            // The audit quotes this line.
+            writeln!(std::io::stderr(), "{error:#}")?;
+            return Ok(Exit::Unknown);
+        }
         return Ok(Exit::Valid);
     }
 
@@ -168,6 +174,9 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
             return run_job(serde_json::from_slice(json.as_encoded_bytes())?, format);
         }
     }
+
+    #[cfg(target_os = "linux")]
+    audit::file::hide_passwords(&arguments)?;
 
     let (cli, resolved) = parse(arguments)?;
     *format = errors::resolved_format(&resolved);

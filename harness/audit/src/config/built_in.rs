@@ -60,7 +60,7 @@ const REQUIREMENTS: [(&str, &str, &str); 16] = [
     ("ceph", "monmaptool", CEPH),
     ("dqlite", "python3", "python3 libdqlite0"),
     ("etcd", "etcd", "etcd-server"),
-    ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
+    ("mariadb", "mariadbd", "mariadb-server-core"),
     ("mariadb/galera", "wsrep_sst_rsync", "mariadb-server"),
     ("nats", "nats-server", "nats-server"),
     ("openbao", "bao", ""),

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `tables` | the tables of a subject file, as they are written |
 //! | `events` | the table `[events]`, which `tribunal check` reads too |
+//! | `database` | the URL and the SQL of a database |
 //! | `compose` | reads a Compose file in place of a subject file |
 //! | `group` | a group of nodes, from either kind of file |
 //! | `test_template` | the test commands in a folder or an image |
@@ -13,6 +14,7 @@
 pub mod built_in;
 pub(crate) mod claims;
 mod compose;
+pub(crate) mod database;
 pub(crate) mod environment;
 pub(crate) mod error;
 pub(crate) mod events;
@@ -23,6 +25,7 @@ pub(crate) mod operations;
 pub(crate) mod placeholders;
 pub(crate) mod reply;
 pub(crate) mod settings;
+pub(crate) mod sql_isolation;
 pub(crate) mod tables;
 pub(crate) mod test_template;
 pub(crate) mod topology;

@@ -8,6 +8,8 @@ use serde_json::Value as Json;
 
 use crate::output::shown;
 
+const HEADERS: &str = "headers";
+
 pub(crate) enum Reply {
     Success(Json),
     /// An HTTP status other than 2xx with its body, or an error of Redis.
@@ -21,6 +23,8 @@ pub(crate) struct ReplyPath<'a> {
     /// The fields and indexes after `reply`, each with a dot before it.
     steps: &'a str,
     is_base64: bool,
+    /// True if it begins with `headers` instead, as in `headers.etag`.
+    pub(crate) is_of_headers: bool,
 }
 
 /// A condition on a reply: `reply.is_leader`, `reply.0 == master`, or `reply.leader == reply.id`.
@@ -91,8 +95,26 @@ fn follow(steps: &[&str], part: &Json, reply: &Json) -> Result<Json, String> {
 
 impl<'a> ReplyPath<'a> {
     pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
+        Self::parse_after("reply", text)
+    }
+
+    /// Parses a path into the body or the headers of a reply.
+    pub(crate) fn parse_with_headers(text: &'a str) -> Result<Self, String> {
+        if !text.starts_with(HEADERS) {
+            return Self::parse(text);
+        }
+        if text.contains(char::is_uppercase) {
+            return Err(format!(
+                "write the name of a header in lower case: `{}`",
+                text.to_lowercase()
+            ));
+        }
+        Self::parse_after(HEADERS, text)
+    }
+
+    fn parse_after(root: &str, text: &'a str) -> Result<Self, String> {
         let encoded = text.strip_suffix(" as base64");
-        let steps = encoded.unwrap_or(text).strip_prefix("reply");
+        let steps = encoded.unwrap_or(text).strip_prefix(root);
         let is_path = |steps: &&str| {
             let has_dots = steps.is_empty() || steps.starts_with('.');
             has_dots && !steps.contains([' ', '['])
@@ -105,6 +127,7 @@ impl<'a> ReplyPath<'a> {
         Ok(Self {
             steps,
             is_base64: encoded.is_some(),
+            is_of_headers: root == HEADERS,
         })
     }
 

@@ -183,6 +183,17 @@ pub(crate) fn is_read(call: &Call) -> bool {
     READS.contains(&function_of(call))
 }
 
+/// Returns whether an operation is a read, or a transaction that only reads.
+pub(crate) fn is_read_only(function: &str, value: &Value) -> bool {
+    let is_read =
+        |step: &Value| matches!(step.as_items(), Some([kind, ..]) if kind.as_name() == Some("r"));
+    READS.contains(&usual_name(function))
+        || function == "txn"
+            && value
+                .as_items()
+                .is_some_and(|steps| steps.iter().all(is_read))
+}
+
 fn function_of(call: &Call) -> &'static str {
     usual_name(call.function)
 }

@@ -61,6 +61,10 @@ impl Plan {
         // A time limit would keep a warm run from extending itself.
         let may_extend = self.search.shortens && Lineage::of(seed).warm_up().is_some();
         parts.extend(flags.filter(|it| !(may_extend && it.starts_with("--time-limit"))));
+        parts.extend(
+            self.sql_isolation
+                .map(|it| format!("--isolation {}", quoted(it.keywords()))),
+        );
         parts.extend(self.time.flag().map(str::to_owned));
         parts.push(format!("--seed {seed}"));
         parts.join(" ")

@@ -5,7 +5,7 @@
 //! | `assertions` | receives the assertions inside programs |
 //! | `codec` | the protocol between the audit and its clients |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
-//! | `client` | the built-in client for HTTP and Redis |
+//! | `client` | the built-in client for HTTP, Redis, PostgreSQL, MySQL and S3 |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `crash_copies` | keeps the files of crashed nodes, for dumps from the middle of a run |
@@ -51,10 +51,13 @@ pub use self::earlier_faults::EarlierFaults;
 pub use self::plan::{Plan, SearchOptions, Technique};
 pub use crate::config::built_in;
 pub use crate::config::claims::{claimed, needs_disks, parse_faults};
+pub use crate::config::database::running::{REPLICA_PASSWORD, URL_PASSWORD, write_subject};
+pub use crate::config::database::url::{is_url, split_password};
 pub use crate::config::network_kind::NetworkKind;
 pub use crate::config::operations::operations;
 pub use crate::config::settings::Settings;
 pub use crate::config::settings::layout::Choices;
+pub use crate::config::sql_isolation::SqlIsolation;
 pub use crate::config::topology::NODES_MAX;
 use crate::platform::image::load_images;
 pub use crate::platform::namespaces::{

@@ -29,12 +29,12 @@ impl Subject for Plan {
     fn describe(&self) -> Description {
         let is_for_leaders = self.nemesis.is_for_leaders()
             || self.schedule.iter().any(|it| it.target == Target::Leaders);
-        let known_leaders = match (&self.settings.tables.leader, is_for_leaders) {
-            (Some(_), _) => Some("see leader.log for the output of the [leader] command"),
-            (None, true) => {
+        let known_leaders = match (self.settings.watches_leader(), is_for_leaders) {
+            (true, _) => Some("see leader.log for the output of the [leader] command"),
+            (false, true) => {
                 Some("add a [leader] command to the subject file, or report `role` events")
             }
-            (None, false) => None,
+            (false, false) => None,
         };
         let demands = Demands {
             families: self.nemesis.families(),
@@ -154,8 +154,9 @@ impl Subject for Plan {
     }
 
     fn timeline(&self, run: &Outcomes, _: &dyn Fn() -> bool) -> Option<Timeline> {
-        let stored = crate::timeline::read(&self.directory.join(run.seed.to_string())).ok()?;
-        Some(crate::timeline::without_known(stored, run))
+        let folder = self.directory.join(run.seed.to_string());
+        let stored = crate::timeline::read(&folder).ok()?;
+        Some(crate::timeline::without_known(stored, run, &folder))
     }
 }
 

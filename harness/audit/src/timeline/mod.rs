@@ -27,6 +27,8 @@ use tribunal_engine::util::moment::Moment;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::journal::Entry;
 
+use crate::statement_log;
+
 /// The file with the timeline, in the folder of a run.
 pub const FILE: &str = "timeline.json";
 
@@ -62,13 +64,14 @@ pub(crate) fn write(
         }
     }
     timeline.mark_causes();
+    timeline.statements = statement_log::of_counterexample(folder, run);
 
     fs::create_dir_all(folder)?;
     fs::write(folder.join(FILE), serde_json::to_vec(&timeline)?)
 }
 
 /// Marks the failure of a run again if it also has accepted ones, which the stored timeline may show instead.
-pub(crate) fn without_known(mut timeline: Timeline, run: &Outcomes) -> Timeline {
+pub(crate) fn without_known(mut timeline: Timeline, run: &Outcomes, folder: &Path) -> Timeline {
     if tribunal_engine::investigate::regression::known_in(run)
         .next()
         .is_some()
@@ -79,6 +82,7 @@ pub(crate) fn without_known(mut timeline: Timeline, run: &Outcomes) -> Timeline 
             .for_each(|it| it.is_culprit = false);
         failure::mark(&mut timeline, run);
         timeline.mark_causes();
+        timeline.statements = statement_log::of_counterexample(folder, run);
     }
     timeline
 }

@@ -12,5 +12,7 @@ pub(crate) mod events;
 pub(crate) mod network_kind;
 #[path = "../config/operations.rs"]
 pub(crate) mod operations;
+#[path = "../config/sql_isolation.rs"]
+pub(crate) mod sql_isolation;
 #[path = "../config/topology.rs"]
 pub(crate) mod topology;

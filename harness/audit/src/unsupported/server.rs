@@ -7,6 +7,7 @@ pub use self::ablation::{EvidenceSource, Technique};
 pub use crate::config::built_in;
 pub use crate::config::network_kind::NetworkKind;
 pub use crate::config::operations::operations;
+pub use crate::config::sql_isolation::SqlIsolation;
 pub use crate::config::topology::NODES_MAX;
 
 pub const TRIAL: &str = "try-namespaces";

@@ -416,11 +416,12 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         run: &Outcomes,
         stop: &dyn Fn() -> bool,
     ) -> Option<tribunal_engine::run::events::Timeline> {
-        let made = timeline(&self.shown_folder(run.seed), stop);
+        let folder = self.shown_folder(run.seed);
+        let made = timeline(&folder, stop);
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
             note(&format!("warning: {failure}"));
         }
-        Some(crate::timeline::without_known(made.ok()?, run))
+        Some(crate::timeline::without_known(made.ok()?, run, &folder))
     }
 }
 

@@ -157,6 +157,10 @@ impl Tables {
             &names,
         )?;
 
+        if self.is_running_database {
+            group.health = Health::default();
+        }
+
         let stop = table.stop.as_ref().unwrap_or(&self.stop);
         group.stop_signal = stop.signal.as_ref().map(signal_named).transpose()?;
         group.stop_timeout = stop.timeout_ms.map_or(STOP_TIMEOUT, Duration::from_millis);
@@ -223,6 +227,7 @@ fn health(
     };
     Ok(Health {
         timeout: Duration::from_millis(*timeout_ms.get_ref()),
+        is_default: tcp.is_none() && command.is_none(),
         ..Health::of(probe)
     })
 }

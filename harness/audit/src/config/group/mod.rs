@@ -133,6 +133,8 @@ pub(crate) struct Health {
     pub(crate) timeout: Duration,
     /// When an image's check runs. Other checks run as often as they can.
     pub(crate) timing: Option<Timing>,
+    /// True if the file has chosen no probe, so that the client of a database may add its own.
+    pub(crate) is_default: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -208,6 +210,7 @@ impl Health {
             probe,
             timeout: HEALTH_TIMEOUT,
             timing: None,
+            is_default: false,
         }
     }
 }

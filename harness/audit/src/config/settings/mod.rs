@@ -1,5 +1,6 @@
 //! The settings of a subject file, after they were read and checked.
 
+mod database;
 mod hints;
 pub(crate) mod layout;
 mod membership;
@@ -123,7 +124,7 @@ impl Settings {
             }
         };
 
-        let tables: Tables = toml::from_str(&source.text).map_err(|error| {
+        let mut tables: Tables = toml::from_str(&source.text).map_err(|error| {
             let place = error.span().map(|span| span.start);
             if composed.is_some() {
                 let why = format!("x-tribunal: {}", error.message());
@@ -132,6 +133,11 @@ impl Settings {
             let hint = place.and_then(|place| syntax_hint(&source.text, place));
             format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
         })?;
+        if composed.is_none() {
+            tables
+                .attach_to_database(&source.text)
+                .map_err(|error| source.located(path, error))?;
+        }
         let settings = Self::from_tables(path, here, tables, composed)
             .map_err(|error| source.located(path, error))?;
         Ok(Self { source, ..settings })
@@ -244,7 +250,8 @@ impl Settings {
                 _ => fill(owner, text)?,
             }
         }
-        vars.client_arguments()
+        vars.database_urls()
+            .and_then(|_| vars.client_arguments())
             .and_then(|_| self.check_membership(vars))
             .map_err(|error| self.located(error))
     }
@@ -301,6 +308,14 @@ impl Settings {
         }
 
         let names: Vec<_> = self.workloads.iter().map(|known| known.name).collect();
+        if self.tables.client.get_ref().workloads.is_none()
+            && self.tables.client.get_ref().url.is_some()
+        {
+            return Err(format!(
+                "the built-in client has no workload `{name}` for this database; choose one of: {}",
+                names.join(", ")
+            ));
+        }
         Err(format!(
             "the client of {} does not support workload `{name}`; choose one of: {} (or add it to client.workloads in {})",
             self.name,

@@ -6,6 +6,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::Settings;
+use crate::config::database::statements::is_of_statement;
 use crate::config::error::ConfigError;
 use crate::config::group::container::DATA;
 use crate::config::placeholders::{
@@ -178,7 +179,7 @@ impl TemplateVars<'_> {
 
         let client = tables.client.get_ref();
         let mut texts = Vec::new();
-        if let Some(text) = client.address() {
+        for text in client.address().into_iter().chain(client.urls()) {
             texts.push((text.span().start, text.get_ref().as_str(), false));
         }
         for text in client.headers.values() {
@@ -212,6 +213,16 @@ impl TemplateVars<'_> {
             });
             checked.map_err(|why| (place, why))?;
         }
+        for (statement, forms) in &tables.sql {
+            let checked = replace_placeholders(&forms.all().join("\n"), &mut |name| {
+                if !is_of_statement(statement.get_ref(), name) {
+                    arguments.extend([name.to_owned(), self.value(name)?]);
+                }
+                Ok(String::new())
+            });
+            checked.map_err(|why| (statement.span().start, why))?;
+        }
+
         if client.http.is_some() {
             arguments.extend([REDIRECTS.to_owned(), self.redirects()]);
         }

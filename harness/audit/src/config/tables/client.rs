@@ -9,6 +9,7 @@ use tribunal_engine::plan::workload::{Entry, System};
 use tribunal_histories::Value;
 
 use super::schedule::Names;
+use crate::config::database::url::Protocol;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 use crate::config::operations::operations;
 use crate::config::reply::{Condition, ReplyPath};
@@ -21,6 +22,11 @@ pub(crate) struct ClientTable {
     pub(crate) http: Option<Text>,
     /// The address of a server that speaks Redis's protocol.
     pub(crate) redis: Option<Text>,
+    /// The URL of a SQL database or an S3 bucket, and that of its replicas for reads.
+    pub(crate) url: Option<Text>,
+    pub(crate) replica: Option<Text>,
+    /// The isolation level that SQL transactions request.
+    pub(crate) isolation: Option<Text>,
     /// The workloads that the built-in client performs, if `command` is there for the others.
     built_in: Option<CommandLine>,
     /// HTTP headers for every request.
@@ -121,9 +127,18 @@ pub(crate) const REDIRECTS: &str = "--redirects";
 pub(crate) type Operations = BTreeMap<Text, OperationTable>;
 
 impl ClientTable {
-    /// Returns the server's address, if the built-in client is used.
+    /// Returns the server's address, if the built-in client sends the file's requests.
     pub(crate) fn address(&self) -> Option<&Text> {
         self.http.as_ref().or(self.redis.as_ref())
+    }
+
+    /// Returns the protocol of its URL, if it has one.
+    pub(crate) fn protocol(&self) -> Option<Protocol> {
+        Protocol::of(self.url.as_ref()?.get_ref()).ok()
+    }
+
+    pub(crate) fn urls(&self) -> impl Iterator<Item = &Text> {
+        self.url.iter().chain(&self.replica)
     }
 
     /// Returns the program that performs a workload. Returns `None` if the built-in client does.
@@ -147,30 +162,28 @@ impl ClientTable {
             self.command.is_some() && self.built_in.is_none(),
             self.http.is_some(),
             self.redis.is_some(),
+            self.url.is_some(),
         ];
         if kinds.iter().filter(|is_set| **is_set).count() != 1 {
             return error(
-                "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `http = \"{host}:{port}\"` and \
-                 `redis = \"{host}:{port}\"`, or `command` and one of the others with `built_in = [\"WORKLOAD\", …]`",
+                "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `url = \"postgres://…\"`, \
+                 `http = \"{host}:{port}\"` and `redis = \"{host}:{port}\"`, or `command` and one of the others with \
+                 `built_in = [\"WORKLOAD\", …]`",
             );
         }
-        if let Some(names) = &self.built_in {
-            ensure(
-                self.command.is_some(),
-                names,
-                "client.built_in needs client.command for the other workloads",
-            )?;
-            for name in names.get_ref() {
-                let mut listed = self.workloads.iter().flat_map(|names| names.get_ref());
-                ensure(
-                    listed.any(|it| it == name),
-                    name,
-                    format!("`{name}` is not in client.workloads"),
-                )?;
-            }
-        }
+        self.check_built_in()?;
         if self.http.is_none() && !self.headers.is_empty() {
             return error("client.headers needs client.http");
+        }
+
+        if !self.environment.is_empty() && self.command.is_none() {
+            return error("client.environment needs client.command");
+        }
+        if let Some(url) = &self.url {
+            return self.check_database(url, operations);
+        }
+        if self.replica.is_some() || self.isolation.is_some() {
+            return error("client.replica and client.isolation need client.url");
         }
 
         let Some(address) = self.address() else {
@@ -184,9 +197,6 @@ impl ClientTable {
         };
         let why = "expected HOST:PORT without a scheme or path, such as \"{host}:{port}\"; TLS is not supported";
         ensure(!address.get_ref().contains('/'), address, why)?;
-        if !self.environment.is_empty() && self.command.is_none() {
-            return error("client.environment needs client.command");
-        }
         if operations.is_empty() {
             return error("no operation is described; add tables such as [operation.read]");
         }
@@ -204,6 +214,62 @@ impl ClientTable {
             self.check_operation(name, operation)?;
         }
         Ok(())
+    }
+
+    fn check_built_in(&self) -> Result<(), ConfigError> {
+        if let Some(names) = &self.built_in {
+            ensure(
+                self.command.is_some(),
+                names,
+                "client.built_in needs client.command for the other workloads",
+            )?;
+            for name in names.get_ref() {
+                let mut listed = self.workloads.iter().flat_map(|names| names.get_ref());
+                ensure(
+                    listed.any(|it| it == name),
+                    name,
+                    format!("`{name}` is not in client.workloads"),
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_database(&self, url: &Text, operations: &Operations) -> Result<(), ConfigError> {
+        let protocol = Protocol::of(url.get_ref()).map_err(|why| wrong(url, why))?;
+        if let Some(replica) = &self.replica {
+            let why = "the URL of the replica must have the same protocol as that of the database";
+            ensure(
+                Protocol::of(replica.get_ref()) == Ok(protocol),
+                replica,
+                why,
+            )?;
+        }
+        if let Some(level) = &self.isolation {
+            ensure(
+                protocol.is_sql(),
+                level,
+                "S3 has no isolation levels; remove client.isolation",
+            )?;
+        }
+        if let Some(name) = operations.keys().next() {
+            return Err(wrong(
+                name,
+                "client.url has its own operations; remove this table, or replace statements in [sql]",
+            ));
+        }
+
+        let listed = self.workloads.iter().flat_map(|names| names.get_ref());
+        for name in listed.filter(|it| self.program(it.get_ref()).is_none()) {
+            let known = protocol.workloads();
+            let why = format!(
+                "the {} client has no workload `{name}`; expected one of: {}",
+                protocol.name(),
+                known.join(", ")
+            );
+            ensure(known.contains(&name.get_ref().as_str()), name, why)?;
+        }
+        self.check_errors(&self.definite, url)
     }
 
     fn check_request(&self, request: &CommandLine, body: &Value) -> Result<(), ConfigError> {
@@ -245,7 +311,13 @@ impl ClientTable {
             ensure(matches!(operation.form, Value::Map(_)), name, why)?;
         }
         for path in operation.result.iter().chain(&operation.ok_if) {
-            ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;
+            let parsed =
+                ReplyPath::parse_with_headers(path.get_ref()).map_err(|why| wrong(path, why))?;
+            ensure(
+                !parsed.is_of_headers || self.http.is_some(),
+                path,
+                "only HTTP replies have headers",
+            )?;
         }
         self.check_errors(&operation.absent, name)?;
         self.check_errors(&operation.definite, name)

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use toml::Spanned;
 use tribunal_engine::plan::nemesis::{Family, MEMBERSHIP, Pace, add_membership_family};
 use tribunal_engine::plan::workload::{Entry, System};
@@ -28,6 +28,7 @@ use self::schedule::ScheduleTable;
 use self::test_template::{NO_CLIENTS, TemplateTable};
 use self::workload::WorkloadTable;
 use super::claims::optional_fault;
+use super::database::statements::{self, SqlTable};
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::events::EventsTable;
 use super::network_kind::NetworkKind;
@@ -62,6 +63,11 @@ pub(crate) struct Tables {
     /// The requests of the built-in client, by the names of their operations.
     #[serde(default)]
     pub(crate) operation: Operations,
+    #[serde(default)]
+    pub(crate) sql: SqlTable,
+    /// True if the file has a `client.url` and no nodes.
+    #[serde(skip)]
+    pub(crate) is_running_database: bool,
     #[serde(default)]
     pub(crate) faults: FaultsTable,
     pub(crate) membership: Option<MembershipTable>,
@@ -179,6 +185,9 @@ fn missing_table<T: DeserializeOwned>() -> Spanned<T> {
 /// The workload of a client that lists none.
 const DEFAULT_WORKLOAD: &str = "kv";
 
+/// The top-level keys that apply to a running database.
+const KEYS_WITHOUT_NODES: [&str; 5] = ["name", "parameters", "client", "sql", "checker"];
+
 /// The model of a workload that only the properties of the output judge.
 pub(crate) const ONLY_OUTPUT: &str = "[output]";
 
@@ -289,7 +298,31 @@ impl Tables {
 
     /// Returns whether the nodes already run, so that the audit neither starts nor stops them.
     pub(crate) fn is_attached(&self) -> bool {
-        self.hosts.as_ref().is_some_and(|hosts| hosts.attach)
+        self.is_running_database || self.hosts.as_ref().is_some_and(|hosts| hosts.attach)
+    }
+
+    /// If the file has a URL and no nodes, adds one attached node that stands for the database. `text` is the file.
+    pub(crate) fn attach_to_database(&mut self, text: &str) -> Result<(), ConfigError> {
+        if self.client.get_ref().url.is_none() || self.node.is_some() || !self.group.is_empty() {
+            return Ok(());
+        }
+
+        let keys: BTreeMap<Text, IgnoredAny> = toml::from_str(text).unwrap_or_default();
+        for key in keys.keys() {
+            let why = format!(
+                "`{key}` needs [node]; without it, client.url names a database that is already running"
+            );
+            ensure(
+                KEYS_WITHOUT_NODES.contains(&key.get_ref().as_str()),
+                key,
+                why,
+            )?;
+        }
+
+        self.is_running_database = true;
+        self.nodes = Some(Spanned::new(0..0, 1));
+        self.node.insert(missing_table()).get_mut().ports = Some(Vec::new());
+        Ok(())
     }
 
     fn has_client(&self) -> bool {
@@ -318,6 +351,7 @@ impl Tables {
             let why = "nothing tests the nodes; add [client] with `command = [\"PROGRAM\", …]`, or [template] with `folder`";
             ensure(self.template.folder.is_some(), node, why)?;
         }
+        statements::check(&self.sql, client.protocol())?;
         self.template.check()?;
         self.output
             .check(self.hosts.is_some(), |it| self.may_have_operation(it))?;
@@ -431,6 +465,12 @@ impl Tables {
                 return Err(wrong(name, why));
             }
             all.extend(others);
+            if let Some(protocol) = self.client.get_ref().protocol() {
+                let position =
+                    |entry: &&Entry| protocol.workloads().iter().position(|it| *it == entry.name);
+                all.retain(|it| position(it).is_some());
+                all.sort_by_key(position);
+            }
             return Ok(all);
         };
         let why = "client.workloads is empty; list at least one workload";

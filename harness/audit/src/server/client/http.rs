@@ -1,6 +1,7 @@
 //! Requests and replies in HTTP/1.1. A complete HTTP client would repeat requests by itself, and so could
 //! perform an operation twice.
 
+use std::collections::BTreeMap;
 use std::io::{self, BufRead, Read};
 
 use flate2::bufread::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
@@ -76,6 +77,22 @@ impl Request {
         })
     }
 
+    /// Returns a request whose headers include `Host`. Its path is that of its target.
+    pub(super) fn plain(method: &str, headers: &[(String, String)], body: &str) -> Self {
+        let lines = headers
+            .iter()
+            .map(|(name, value)| format!("{name}: {value}\r\n"));
+        Self {
+            method: method.to_owned(),
+            path: String::new(),
+            headers: lines
+                .chain([format!("content-length: {}\r\n", body.len())])
+                .collect(),
+            has_host: true,
+            body: body.to_owned(),
+        }
+    }
+
     /// Asks for a reply without a content coding, unless the subject file names the codings.
     pub(super) fn refuse_codings(&mut self) {
         let is_given = |line: &str| line.to_lowercase().starts_with("accept-encoding:");
@@ -121,7 +138,7 @@ fn fill_headers<'a>(
     }
 }
 
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
@@ -148,8 +165,28 @@ fn form(fields: &serde_json::Map<String, Json>) -> String {
     pairs.collect::<Vec<_>>().join("&")
 }
 
-/// A reply, and the status and `Location` that it has if it is a redirect.
-pub(super) type Response = (Reply, Option<(u16, String)>);
+/// The first value of each header that is not empty, by its name in lower case.
+pub(super) type Headers = BTreeMap<String, String>;
+
+pub(super) struct Response {
+    pub(super) status: u16,
+    pub(super) headers: Headers,
+    pub(super) text: String,
+}
+
+impl Response {
+    pub(super) fn reply(&self) -> Reply {
+        let text = self.text.as_str();
+        match self.status {
+            200..300 if text.is_empty() => Reply::Success(Json::Null),
+            200..300 => Reply::Success(serde_json::from_str(text).unwrap_or_else(|_| text.into())),
+            status => Reply::Error {
+                status: Some(status.into()),
+                message: text.to_owned(),
+            },
+        }
+    }
+}
 
 /// What follows a reply on its connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -208,17 +245,15 @@ pub(super) fn receive(stream: &mut dyn BufRead, method: &str) -> io::Result<(Res
         .rev()
         .try_fold(body, |body, coding| decode(body, coding))?;
     let text = String::from_utf8_lossy(&body).trim().to_owned();
-    let reply = match head.status {
-        200..300 if text.is_empty() => Reply::Success(Json::Null),
-        200..300 => Reply::Success(serde_json::from_str(&text).unwrap_or_else(|_| text.into())),
-        status => Reply::Error {
-            status: Some(status.into()),
-            message: text,
-        },
-    };
-    let is_redirect = (300..400).contains(&head.status) && !head.location.is_empty();
+    let Head {
+        status, headers, ..
+    } = head;
     Ok((
-        (reply, is_redirect.then_some((head.status, head.location))),
+        Response {
+            status,
+            headers,
+            text,
+        },
         after,
     ))
 }
@@ -266,7 +301,7 @@ struct Head {
     stays_open: bool,
     /// The encodings of the body, in the order in which they were applied.
     codings: Vec<String>,
-    location: String,
+    headers: Headers,
 }
 
 impl Head {
@@ -290,9 +325,21 @@ impl Head {
         let codings = ["content-encoding", "transfer-encoding"]
             .map(header)
             .join(",");
+        let named = response
+            .headers
+            .iter()
+            .rev()
+            .filter(|it| !it.value.is_empty());
         Ok(Self {
             codings: codings.split(',').map(|it| it.trim().to_owned()).collect(),
-            location: lines("location").into_iter().next().unwrap_or_default(),
+            headers: named
+                .map(|it| {
+                    (
+                        it.name.to_lowercase(),
+                        String::from_utf8_lossy(it.value).into_owned(),
+                    )
+                })
+                .collect(),
             status: response.code.ok_or(io::ErrorKind::InvalidData)?,
             length: if is_chunked {
                 None

@@ -5,6 +5,8 @@
 //! request = ["GET", "/status"]
 //! when = "reply.role == leader"
 //! ```
+//!
+//! Without that table, it sends the statement `leader` of a SQL database.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -13,7 +15,9 @@ use std::time::Duration;
 use anyhow::Context;
 use serde_json::Value as Json;
 
+use super::database::Target;
 use super::request::Template;
+use super::sql::SqlClient;
 use super::{Client, Error};
 use crate::config::reply::{Condition, Reply};
 use crate::config::tables::Tables;
@@ -26,37 +30,58 @@ pub(super) const TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Prints a line whenever the leaders change. `variables` has the list of nodes, and then their placeholders.
 pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()> {
-    let table = tables.leader.as_ref().map(|table| table.get_ref());
-    let parts =
-        table.and_then(|table| Some((table.request.as_ref()?, &table.body, table.when.as_ref()?)));
-    let (request, body, when) = parts.context("[leader] has no request")?;
-    let condition = Condition::parse(when.get_ref()).map_err(anyhow::Error::msg)?;
     let (nodes, variables) = variables
         .split_first()
         .context("the list of nodes is missing")?;
-    let (count, mut clients) = (variables.len() / nodes.split(',').count(), Vec::new());
-    for (index, node) in nodes.split(',').enumerate() {
-        let variables = &variables[index * count..][..count];
-        let client = Client::new(tables, WATCH, variables);
-        clients.push((node, client, String::new()));
-    }
+    let nodes = Vec::from_iter(nodes.split(','));
+    let count = variables.len() / nodes.len();
+    let variables = (0..nodes.len()).map(|index| &variables[index * count..][..count]);
 
+    let Some(table) = tables.leader.as_ref().map(|table| table.get_ref()) else {
+        let targets = variables.map(|it| Target::new(tables, WATCH, it));
+        let targets = targets
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(anyhow::Error::msg)?;
+        let clients = targets.iter().map(SqlClient::new);
+        let mut clients = clients
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(anyhow::Error::msg)?;
+        return poll(&nodes, |index| clients[index].leads());
+    };
+
+    let (request, when) = table
+        .request
+        .as_ref()
+        .zip(table.when.as_ref())
+        .context("[leader] has no request")?;
+    let condition = Condition::parse(when.get_ref()).map_err(anyhow::Error::msg)?;
     let template = Template {
         words: request,
         headers: &BTreeMap::new(),
-        body,
+        body: &table.body,
         is_form: false,
     };
+
+    let mut clients = Vec::from_iter(variables.map(|it| Client::new(tables, WATCH, it)));
+    poll(&nodes, |index| {
+        match clients[index].send(&template, &Json::Null, &|_| false) {
+            Ok(Reply::Success(reply)) => condition.holds(&reply),
+            Ok(Reply::Error { message: why, .. })
+            | Err(Error::Definite(why) | Error::Indeterminate(why)) => Err(why),
+        }
+    })
+}
+
+fn poll(
+    nodes: &[&str],
+    mut leads: impl FnMut(usize) -> Result<bool, String>,
+) -> anyhow::Result<()> {
+    let mut last_errors = vec![String::new(); nodes.len()];
     let mut known = None;
     loop {
         let mut leaders = Vec::new();
-        for (node, client, last_error) in &mut clients {
-            let leads = match client.send(&template, &Json::Null, &|_| false) {
-                Ok(Reply::Success(reply)) => condition.holds(&reply),
-                Ok(Reply::Error { message: why, .. })
-                | Err(Error::Definite(why) | Error::Indeterminate(why)) => Err(why),
-            };
-            match leads {
+        for (index, (node, last_error)) in nodes.iter().zip(&mut last_errors).enumerate() {
+            match leads(index) {
                 Ok(true) => leaders.push(*node),
                 Err(why) if why != *last_error => {
                     writeln!(io::stderr(), "{node}: {why}")?;

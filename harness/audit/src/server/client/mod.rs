@@ -1,5 +1,5 @@
-//! The built-in client for HTTP with JSON and for Redis's protocol. It performs operations as the subject file
-//! describes them:
+//! The built-in client. [`sql`] and [`s3`] know their operations. For HTTP with JSON and for Redis's protocol, the
+//! subject file describes them:
 //!
 //! ```text
 //! [operation.read]                     the line {"f":"read","key":"x"}
@@ -11,6 +11,10 @@
 //! in the same way. Its arguments are the subject file, the workload, and the names and values of the file's
 //! placeholders. The audit enforces the timeout by killing it.
 
+mod connections;
+mod credentials;
+pub(super) mod database;
+mod error;
 mod http;
 pub(super) mod leader;
 pub(super) mod membership;
@@ -18,19 +22,20 @@ mod redirect;
 mod redis;
 mod request;
 pub(super) mod results;
+mod s3;
+mod sql;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::{TcpStream, ToSocketAddrs};
-use std::time::Duration;
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
-use self::http::After;
+use self::connections::{BUFFER_BYTES, Connections};
+use self::database::{Database, Task};
+use self::error::{Error, SetupError};
+use self::http::{After, Headers};
 use self::redirect::Target;
 use self::request::{Placeholders, Template};
 use crate::config::reply::{Reply, ReplyPath, is_set};
@@ -43,14 +48,11 @@ pub const CLIENT: &str = "built-in-client";
 
 const REDIRECTS_MAX: usize = 8;
 
-/// The most bytes of one read. System calls are expensive in virtual time.
-const BUFFER_BYTES: usize = 256 << 10;
-
-/// Performs the operations on standard input until it is closed.
+/// Performs the operations on standard input until it is closed, or else the task in the arguments.
 ///
 /// # Errors
 ///
-/// If standard input or output fails.
+/// If the task, standard input or standard output fails.
 pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> anyhow::Result<()> {
     if workload == leader::WATCH {
         return leader::watch(&settings.tables, variables);
@@ -58,13 +60,69 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
     if workload == membership::ASK {
         return membership::ask(&settings.tables, variables);
     }
-    let mut client = Client::new(&settings.tables, workload, variables);
+    if settings.tables.client.get_ref().url.is_some() {
+        return run_database(settings, workload, variables).map_err(anyhow::Error::msg);
+    }
 
+    let mut client = Client::new(&settings.tables, workload, variables);
+    Ok(serve(|call| client.perform(call))?)
+}
+
+fn run_database(settings: &Settings, workload: &str, variables: &[String]) -> Result<(), String> {
+    let target = database::Target::new(&settings.tables, workload, variables)?;
+    let client: &mut dyn Database = if target.url.protocol.is_sql() {
+        &mut sql::SqlClient::new(&target)?
+    } else {
+        &mut s3::S3Client::new(&target)?
+    };
+
+    let done = match target.options.task {
+        Task::Health => database::check_health(client),
+        Task::Create => database::create(
+            client,
+            settings.tables.is_attached(),
+            settings.health_timeout(),
+        ),
+        Task::AwaitTable => database::await_table(client, settings.health_timeout()),
+        Task::Remove => database::remove_at_end(client),
+        Task::Operations | Task::Leader => {
+            let served = serve(|call| {
+                outcome(
+                    client.perform(call),
+                    call["f"] == "read",
+                    client.take_unframed(),
+                )
+            });
+            return served.map_err(|it| it.to_string());
+        }
+    };
+    done.map_err(SetupError::message)
+}
+
+/// Answers each line of standard input.
+fn serve(mut perform: impl FnMut(&Json) -> Json) -> io::Result<()> {
     for line in BufReader::with_capacity(BUFFER_BYTES, io::stdin()).lines() {
-        let outcome = client.perform(&serde_json::from_str(&line?)?);
+        let outcome = perform(&serde_json::from_str(&line?)?);
         io::stdout().write_all(format!("{outcome}\n").as_bytes())?;
     }
     Ok(())
+}
+
+/// Returns the line that says how an operation has ended.
+fn outcome(result: Result<Json, Error>, is_read: bool, is_unframed: bool) -> Json {
+    let mut line = match result {
+        Ok(value) => Json::from_iter([("type", "ok".into()), ("value", value)]),
+        Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
+        Err(Error::Definite(why) | Error::Indeterminate(why)) => {
+            json!({"type": "fail", "error": why})
+        }
+    };
+
+    // Only the audit knows whether the server was killed meanwhile.
+    if is_unframed {
+        line["unframed"] = true.into();
+    }
+    line
 }
 
 struct Client<'a> {
@@ -72,20 +130,9 @@ struct Client<'a> {
     workload: &'a str,
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
-    /// The idle connections, by their addresses.
-    connections: BTreeMap<String, BufReader<TcpStream>>,
-    /// True if the last reply ended with its connection.
-    was_unframed: bool,
-    /// True once the server has chosen a coding that cannot be decoded, as it may without `Accept-Encoding`.
-    refuses_codings: bool,
-}
-
-/// An operation that did not succeed, with the reason.
-enum Error {
-    /// It has had no effect, and never will have one.
-    Definite(String),
-    /// It may or may not have taken effect.
-    Indeterminate(String),
+    connections: Connections,
+    /// The headers of the last reply in HTTP.
+    headers: Headers,
 }
 
 impl<'a> Client<'a> {
@@ -94,9 +141,9 @@ impl<'a> Client<'a> {
             tables,
             workload,
             variables,
-            connections: BTreeMap::new(),
-            was_unframed: false,
-            refuses_codings: false,
+            // Operations need no time limit, because the audit has its own.
+            connections: Connections::new((workload == leader::WATCH).then_some(leader::TIMEOUT)),
+            headers: Headers::new(),
         }
     }
 
@@ -112,19 +159,11 @@ impl<'a> Client<'a> {
             ))),
         };
 
-        let mut line = match result {
-            Ok(value) => json!({"type": "ok", "value": value}),
-            Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
-            Err(Error::Definite(why) | Error::Indeterminate(why)) => {
-                json!({"type": "fail", "error": why})
-            }
-        };
-
-        // Only the audit knows whether the server was killed meanwhile.
-        if std::mem::take(&mut self.was_unframed) {
-            line["unframed"] = true.into();
-        }
-        line
+        outcome(
+            result,
+            is_read,
+            std::mem::take(&mut self.connections.was_unframed),
+        )
     }
 
     /// Sends the request of an operation, and returns its result.
@@ -167,14 +206,14 @@ impl<'a> Client<'a> {
         }
         if client.http.is_none() {
             let request = redis::request(template.words, &placeholders).map_err(Error::Definite)?;
-            return self.exchange(&address, &request, |stream| {
+            return self.connections.exchange(&address, &request, |stream| {
                 Ok((redis::receive(stream)?, After::StaysOpen))
             });
         }
 
         let mut request =
             http::Request::new(client, template, &placeholders).map_err(Error::Definite)?;
-        if self.refuses_codings {
+        if self.connections.refuses_codings {
             request.refuse_codings();
         }
         let mut target = Target {
@@ -184,20 +223,26 @@ impl<'a> Client<'a> {
         };
         for hop in 0..=REDIRECTS_MAX {
             let receive = |stream: &mut dyn BufRead| http::receive(stream, &request.method);
-            let (mut reply, redirect) =
-                match self.exchange(&target.address, &request.encode(&target), receive) {
+            let response =
+                match self
+                    .connections
+                    .exchange(&target.address, &request.encode(&target), receive)
+                {
                     // OpenBao, for example, redirects a request that it has forwarded without getting an answer.
                     Err(Error::Definite(why)) if hop > 0 => {
                         return Err(Error::Indeterminate(format!("after a redirect: {why}")));
                     }
                     result => result?,
                 };
-            let Some((_, location)) = redirect.filter(|it| follows(it.0)) else {
+            let mut reply = response.reply();
+            self.headers = response.headers;
+            let (Some(location), true) = (self.headers.get("location"), follows(response.status))
+            else {
                 return Ok(reply);
             };
 
             let nodes = placeholders.text(REDIRECTS).unwrap_or_default();
-            let Some(next) = target.redirected(&location, &nodes) else {
+            let Some(next) = target.redirected(location, &nodes) else {
                 if let Reply::Error { message, .. } = &mut reply {
                     *message = format!("{location} is not an HTTP address of a node. {message}");
                 }
@@ -208,40 +253,6 @@ impl<'a> Client<'a> {
         Err(Error::Indeterminate(format!(
             "more than {REDIRECTS_MAX} redirects"
         )))
-    }
-
-    /// Writes a request once, and reads its reply.
-    fn exchange<T>(
-        &mut self,
-        address: &str,
-        request: &[u8],
-        receive: impl FnOnce(&mut dyn BufRead) -> io::Result<(T, After)>,
-    ) -> Result<T, Error> {
-        // Operations need no limit, because the audit has its own.
-        let timeout = (self.workload == leader::WATCH).then_some(leader::TIMEOUT);
-        let mut stream = match self.connections.remove(address).filter(is_quiet) {
-            Some(stream) => stream,
-            None => connect(address, timeout)
-                .map(|stream| BufReader::with_capacity(BUFFER_BYTES, stream))
-                .map_err(|error| {
-                    Error::Definite(format!("cannot connect to {address}: {error}"))
-                })?,
-        };
-
-        // From here on, the server may have the request. It is never sent again.
-        let received = stream
-            .get_mut()
-            .write_all(request)
-            .and_then(|()| receive(&mut stream));
-        let (reply, after) = received.map_err(|error| {
-            self.refuses_codings |= error.kind() == io::ErrorKind::Unsupported;
-            Error::Indeterminate(error.to_string())
-        })?;
-        if after == After::StaysOpen {
-            self.connections.insert(address.to_owned(), stream);
-        }
-        self.was_unframed = after == After::Unframed;
-        Ok(reply)
     }
 
     /// Returns the result of an operation that got this reply.
@@ -273,12 +284,18 @@ impl<'a> Client<'a> {
         };
 
         let select = |path: &str| {
-            let selected = ReplyPath::parse(path).and_then(|path| path.select(&body));
+            let selected = ReplyPath::parse_with_headers(path).and_then(|path| {
+                if path.is_of_headers {
+                    path.select(&json!(self.headers))
+                } else {
+                    path.select(&body)
+                }
+            });
             selected.map_err(Error::Indeterminate)
         };
         if let Some(path) = &operation.ok_if {
             let flag = select(path.get_ref())?;
-            if self.was_unframed && body.is_null() {
+            if self.connections.was_unframed && body.is_null() {
                 return Err(Error::Indeterminate(
                     "the reply ended after its head".to_owned(),
                 ));
@@ -305,35 +322,4 @@ fn may_follow(status: u16, operation: &OperationTable, definite: &[Value], is_re
         303 => is_read && operation.request.get_ref()[0].get_ref() == "GET",
         _ => false,
     }
-}
-
-/// Returns whether the server has neither closed an idle connection nor sent anything on it, such as a 408.
-fn is_quiet(stream: &BufReader<TcpStream>) -> bool {
-    let mut watched = [PollFd::new(stream.get_ref(), PollFlags::IN)];
-    stream.buffer().is_empty() && poll(&mut watched, Some(&Timespec::default())) == Ok(0)
-}
-
-/// Connects to the first of some addresses, separated by commas, that does not refuse. An unreachable one ends the search.
-fn connect(addresses: &str, timeout: Option<Duration>) -> io::Result<TcpStream> {
-    let mut connected = Err(io::ErrorKind::AddrNotAvailable.into());
-    for address in addresses.split(',').filter(|address| !address.is_empty()) {
-        for address in address.to_socket_addrs()? {
-            connected = match timeout {
-                Some(timeout) => TcpStream::connect_timeout(&address, timeout),
-                None => TcpStream::connect(address),
-            };
-            if let Ok(stream) = &connected {
-                stream.set_nodelay(true)?;
-                stream.set_read_timeout(timeout)?;
-                return connected;
-            }
-        }
-        if !connected
-            .as_ref()
-            .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
-        {
-            break;
-        }
-    }
-    connected
 }

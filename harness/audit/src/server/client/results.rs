@@ -8,6 +8,7 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::Entry;
 use tribunal_histories::{EventRecord, Kind, NodeId, Value};
 
+use crate::config::database::url::Protocol;
 use crate::ending::invalid;
 use crate::output::shown;
 use crate::server::codec;
@@ -49,11 +50,16 @@ impl WrongResult<'_> {
     }
 
     /// Explains the result if the subject file may be wrong.
-    pub(crate) fn doubt(&self) -> Vec<String> {
+    pub(crate) fn doubt(&self, database: Option<Protocol>) -> Vec<String> {
         let function = codec::usual_name(self.call.function);
         let mut sentences = self.describe();
+        let advice = match database {
+            None => &format!("`request`, `result` and `absent` in [operation.{function}]"),
+            Some(Protocol::S3) => "that the URL names an S3 bucket",
+            Some(_) => "the statements in [sql]",
+        };
         sentences.push(format!(
-            "No `{function}` has returned data yet; check `request`, `result` and `absent` in [operation.{function}]."
+            "No `{function}` has returned data yet; check {advice}."
         ));
         sentences
     }

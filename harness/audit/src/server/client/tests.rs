@@ -1,8 +1,9 @@
 //! Tests the built-in client against scripted servers on loopback.
 
 use std::io::Read;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 
+use super::connections::connect;
 use super::*;
 use crate::config::reply;
 
@@ -98,8 +99,8 @@ fn perform(file: &str, calls: &[&str], nodes: &[&Server]) -> String {
 
     let outcomes = calls.iter().map(|call| {
         // Waits until the server's end of each idle connection is closed.
-        for stream in client.connections.values() {
-            stream.get_ref().peek(&mut [0]).unwrap();
+        for stream in client.connections.idle.values() {
+            stream.get_ref().socket().peek(&mut [0]).unwrap();
         }
         let outcome = client.perform(&serde_json::from_str(call).unwrap());
         let detail = outcome.get("error").unwrap_or(&outcome["value"]);

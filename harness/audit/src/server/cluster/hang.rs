@@ -174,7 +174,10 @@ impl Cluster {
     fn undefined_final_operation(&self) -> Option<&'static str> {
         let tables = &self.plan.settings.tables;
         let program = tables.client.get_ref().program(self.plan.workload.name);
-        if program.is_some() || embedded::host().is_some() {
+        if program.is_some()
+            || self.plan.database_protocol().is_some()
+            || embedded::host().is_some()
+        {
             return None;
         }
 

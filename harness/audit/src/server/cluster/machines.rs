@@ -265,8 +265,11 @@ impl Cluster {
 
         let beside = self.network.host(Some(ProcessOwner::Client(id)));
         let place = (addresses.hosts[id.index()], port);
-        Ok(Arc::new(move |timeout| {
-            accepts(place.into(), beside.as_deref(), timeout)
-        }))
+        let check = Arc::new(move |timeout| accepts(place.into(), beside.as_deref(), timeout));
+        if group.health.is_default {
+            self.with_query(id, check)
+        } else {
+            Ok(check)
+        }
     }
 }

@@ -3,8 +3,10 @@
 mod assertions;
 mod bootstrap;
 pub(super) mod client;
+mod client_programs;
 mod commands;
 mod damages;
+mod database;
 mod disk_errors;
 mod eventually;
 mod evidence;
@@ -46,6 +48,7 @@ use self::bootstrap::Bootstrap;
 use self::client::{ClientLine, ClientThread};
 use self::commands::Commands;
 use self::damages::Damages;
+use self::database::Table;
 use self::eventually::SharedPhase;
 use self::membership::Membership;
 use self::sabotage::Sabotage;
@@ -54,7 +57,6 @@ use self::stops::Stops;
 use self::tolerance::Tolerance;
 use self::triggers::CallTriggers;
 use super::assertions::Channels;
-use super::client::{CLIENT, leader};
 use super::failure::{failed, failed_with_log};
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
@@ -102,6 +104,8 @@ pub(super) struct Cluster {
     /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
     pub(super) clients: Vec<ClientThread>,
+    /// Dropped after the clients, which must no longer write to it.
+    table: Table,
     /// The lines of clients that have not been handled yet.
     lines: Vec<ClientLine>,
     /// The number of clients that exited without a reply. `None` once any client has replied.
@@ -259,6 +263,7 @@ impl Cluster {
             crashed: BTreeSet::new(),
             is_over: Arc::default(),
             clients: (0..plan.threads()).map(|_| Default::default()).collect(),
+            table: Table::new(plan)?,
             lines: Vec::new(),
             silent_exits: Some(0),
             start: Instant::now(),
@@ -314,57 +319,6 @@ impl Cluster {
                 ..MemberVars::default()
             },
         }
-    }
-
-    /// Describes how to start a client: the user's program, or the built-in client.
-    fn client_program(
-        &self,
-        owner: Option<ProcessOwner>,
-        log: &str,
-    ) -> Result<ProgramStart, String> {
-        let table = self.plan.settings.tables.client.get_ref();
-        let Some(command) = table.program(self.plan.workload.name) else {
-            let arguments = self
-                .vars(owner)
-                .client_arguments()
-                .map_err(|(_, why)| why)?;
-            return self.built_in_client(owner, arguments, log);
-        };
-        self.program(owner, command.get_ref(), &table.environment, log)
-    }
-
-    fn built_in_client(
-        &self,
-        owner: Option<ProcessOwner>,
-        arguments: Vec<String>,
-        log: &str,
-    ) -> Result<ProgramStart, String> {
-        let mut start = self.program(owner, &[], &BTreeMap::new(), log)?;
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        start.command = [
-            vec![program.display().to_string(), CLIENT.to_owned()],
-            arguments,
-        ]
-        .concat();
-        start.environment.clone_from(&self.plan.settings.variables);
-        Ok(start)
-    }
-
-    /// Describes how to start the built-in client so that it names the leader.
-    fn built_in_leader(&self) -> Result<ProgramStart, String> {
-        let (mut all, served) = (Vec::new(), &self.plan.settings.served);
-        let names: Vec<_> = served.iter().map(NodeId::to_string).collect();
-        for node in served {
-            let own = self
-                .vars(Some(ProcessOwner::Client(*node)))
-                .client_arguments()
-                .map_err(|(_, why)| why)?;
-            if all.is_empty() {
-                all = vec![own[0].clone(), leader::WATCH.to_owned(), names.join(",")];
-            }
-            all.extend_from_slice(&own[2..]);
-        }
-        self.built_in_client(None, all, "leader")
     }
 
     /// Describes how to start a program for a node, for one of its clients, or for the cluster as a whole. `log` is
@@ -429,6 +383,7 @@ impl Cluster {
         }
         if self.failure.is_none() && !stop() {
             self.set_up();
+            self.create_table(stop);
             self.check_first_members(stop);
             self.watch_leaders();
             self.run_first(stop);
@@ -529,10 +484,11 @@ impl Cluster {
 
     fn watch_leaders(&mut self) {
         let settings = Arc::clone(&self.plan.settings);
-        let Some(leader) = &settings.tables.leader else {
+        if !settings.watches_leader() {
             return;
-        };
-        let start = match &leader.get_ref().command {
+        }
+        let leader = settings.tables.leader.as_ref();
+        let start = match leader.and_then(|it| it.get_ref().command.as_ref()) {
             Some(command) => self.program(None, command.get_ref(), &BTreeMap::new(), "leader"),
             None => self.built_in_leader(),
         };
@@ -558,6 +514,7 @@ impl Cluster {
     pub(super) fn stop(&mut self) {
         (0..self.clients.len()).for_each(|thread| self.examine_old_client(thread));
         self.clients.clear();
+        self.table.remove();
         self.leader = None;
         self.membership.disconnect();
         self.own_faults = OwnFaults::default();

@@ -20,7 +20,6 @@ use tribunal_virtual_time::nodes;
 
 use super::Cluster;
 use super::client::{ClientLine, client_name};
-use crate::config::topology::ProcessOwner;
 use crate::output::shown;
 use crate::platform::process::program::TICK;
 use crate::server::client::results::{RESULTS, WrongResult};
@@ -43,8 +42,7 @@ impl Cluster {
         self.examine_old_client(thread);
         self.clients[thread].process = process;
         self.clients[thread].started_as = process;
-        let beside = self.beside(thread);
-        let start = self.client_program(beside.map(ProcessOwner::Client), &client_name(process));
+        let start = self.client_program(thread, &client_name(process));
         let began = Some(Instant::now());
         let (program, output) = start
             .and_then(|start| start.spawn_piped())
@@ -200,7 +198,10 @@ impl Cluster {
             &[]
         };
         let Some(verdict) = wrong.violation(earlier) else {
-            self.failure = Some(self.script_failed(wrong.doubt(), &self.log(&node.to_string())));
+            self.failure = Some(self.script_failed(
+                wrong.doubt(self.plan.database_protocol()),
+                &self.log(&node.to_string()),
+            ));
             return None;
         };
 
@@ -364,6 +365,7 @@ impl SystemUnderTest for Cluster {
             self.start_client(process);
         }
         self.note_begun();
+        let request = self.request(invocation.process, call);
         let client = &mut self.clients[thread];
         client.in_flight = Some(invocation);
         client.untaken_ns = Some(self.run_log.now_ns.unwrap_or_default());
@@ -371,7 +373,7 @@ impl SystemUnderTest for Cluster {
         if call.function == CRASH {
             self.answer_for(thread, r#"{"type":"info"}"#.to_owned());
         } else if !self.sabotage_call(thread, call) {
-            self.clients[thread].send(&codec::request(self.plan.workload, call));
+            self.clients[thread].send(&request);
         }
     }
 

@@ -1,5 +1,6 @@
 //! The plan of runs against a subject that a file describes.
 
+mod database;
 mod obligations;
 mod pace;
 mod seeds;
@@ -35,6 +36,7 @@ use super::controls::Trial;
 use super::earlier_faults::EarlierFaults;
 use crate::config::network_kind::NetworkKind;
 use crate::config::settings::Settings;
+use crate::config::sql_isolation::SqlIsolation;
 use crate::live::capabilities;
 use crate::{Availability, Time};
 
@@ -78,6 +80,8 @@ pub struct Plan {
     pub claimed: BTreeSet<Capability>,
     pub availability: Option<Availability>,
     pub isolation: Option<RequiredLevels>,
+    /// The level that the transactions of the built-in SQL client request.
+    pub sql_isolation: Option<SqlIsolation>,
     /// The folder for the nodes' data and all logs, with a subfolder for each seed.
     pub directory: PathBuf,
     pub limits: Limits,
@@ -110,6 +114,9 @@ pub(super) fn register_restarts(settings: &Settings) {
 impl Plan {
     /// Returns the kinds of faults that can be injected.
     pub(crate) fn capabilities(&self) -> BTreeSet<Capability> {
+        if self.settings.tables.is_running_database {
+            return BTreeSet::new();
+        }
         self.settings.remote_capabilities().unwrap_or_else(|| {
             let mut all = &capabilities() | &self.claimed;
             all.insert(Capability::Own);
@@ -202,6 +209,10 @@ impl Plan {
                 is_reported.set(true);
                 let timeout_s = self.settings.health_timeout().as_secs_f64();
                 let folder = self.directory.join(seed.to_string());
+                if self.settings.tables.is_running_database {
+                    note("waiting for the database");
+                    return stop();
+                }
                 note(&format!(
                     "waiting up to {timeout_s} s for the health checks (timeout_ms in [health]); logs are in {}",
                     folder.display()

@@ -27,6 +27,7 @@ impl Plan {
             .chain(self.of_properties());
         let mut all = Vec::from_iter(required.map(|it| (it, Need::Required)));
         all.extend(self.of_faults());
+        all.extend(self.database_obligations());
         all
     }
 

@@ -144,7 +144,7 @@ impl Plan {
         let tables = &self.settings.tables;
         if self.settings.exposed_nodes() <= 1 {
             Topology::Single
-        } else if tables.leader.is_some()
+        } else if self.settings.watches_leader()
             || tables.events.is_some()
             || self.replica_sets(NodeSet::EMPTY).len() == 1
         {

@@ -1,6 +1,8 @@
 //! `tribunal audit file`: audits any program that a file describes.
 
 #[cfg(target_os = "linux")]
+mod database;
+#[cfg(target_os = "linux")]
 mod plans;
 #[cfg(target_os = "linux")]
 mod run;
@@ -13,9 +15,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{EvidenceSource, NODES_MAX, NetworkKind, Technique};
+use tribunal_audit::server::{EvidenceSource, NODES_MAX, NetworkKind, SqlIsolation, Technique};
 use tribunal_engine::util::quantity;
 
+#[cfg(target_os = "linux")]
+pub(crate) use self::database::hide_passwords;
 use super::{COMMON_FLAGS, LoadArgs, Nodes, VIRTUAL_TIME_ALIASES, nodes};
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::seconds;
@@ -28,6 +32,10 @@ const HELP: Help = Help {
             "search your server for a minute",
         ),
         ("tribunal audit etcd --nodes 5", "a built-in server"),
+        (
+            "tribunal audit postgres://localhost/test --level serializable",
+            "a running database",
+        ),
         (
             "tribunal audit compose.yaml --image app:v1=app.tar",
             "containers, without an engine",
@@ -52,7 +60,7 @@ const HELP: Help = Help {
     common: COMMON_FLAGS,
     notes: "`tribunal init` writes a subject file, and docs/reference/subject-file.md has all its keys. See \
             `tribunal list file-workloads` for the operations that its client receives, docs/guides/compose.md for \
-            Compose files, and `tribunal audit maelstrom -h` for Maelstrom programs.",
+            Compose files, docs/guides/databases.md for URLs, and `tribunal audit maelstrom -h` for Maelstrom programs.",
 };
 
 const USAGE: &str = "tribunal audit <SUBJECT> [OPTIONS]
@@ -65,7 +73,7 @@ const USAGE: &str = "tribunal audit <SUBJECT> [OPTIONS]
 #[command(override_usage = USAGE, after_help = HELP.notes, arg_required_else_help = true)]
 #[command(with_help = HELP, next_help_heading = WORKLOAD)]
 pub(crate) struct Args {
-    /// A subject file, a Compose file, or a built-in server such as etcd; see `tribunal list servers`
+    /// A subject file, a Compose file, a database URL, or a built-in server (`tribunal list servers`)
     #[arg(value_name = "SUBJECT", help_heading = None::<&str>)]
     pub(crate) file: PathBuf,
 
@@ -110,9 +118,21 @@ pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) load: LoadArgs,
 
+    /// Isolation level that SQL transactions request [default: from the subject file, or else from --level]
+    ///
+    /// One of read-uncommitted, read-committed, repeatable-read and serializable. Without --level, the level with the same
+    /// name is checked.
+    #[arg(long, value_name = "LEVEL")]
+    isolation: Option<SqlIsolation>,
+
+    /// URL of the replicas that serve reads, if the subject is a URL
+    #[arg(long, value_name = "URL")]
+    replica: Option<String>,
+
     /// Operations per second, across all clients
     ///
-    /// A search multiplies this by 20 while it fills the cluster with data, and by up to 6 in some runs.
+    /// A search multiplies this by 20 while it fills the cluster with data, and by up to 6 in some runs. For a
+    /// running database, the default is 1000, with 8 clients.
     #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = super::maelstrom::rate)]
     rate: f64,
 
@@ -185,6 +205,10 @@ pub(crate) struct Args {
     /// True if the user has chosen no rate, so that test templates use their own.
     #[arg(skip)]
     has_default_rate: bool,
+
+    /// The SQL level that corresponds to `--level`.
+    #[arg(skip)]
+    isolation_of_level: Option<SqlIsolation>,
 }
 
 fn node_count(text: &str) -> Result<usize, String> {
@@ -207,6 +231,10 @@ impl Args {
     pub(super) fn resolve(&mut self, resolved: &mut Resolved) {
         self.has_default_faults = resolved.is_default("faults");
         self.has_default_rate = resolved.is_default("rate");
+        self.isolation_of_level = resolved
+            .flags
+            .get("level")
+            .and_then(|it| SqlIsolation::for_levels(&it.value));
 
         // `latest` will soon name this audit's own folder.
         if let Some(Ok(run)) = self.schedule_from.as_ref().map(std::fs::canonicalize) {

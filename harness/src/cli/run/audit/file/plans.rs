@@ -10,6 +10,7 @@ use tribunal_audit::server::{
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, parse_faults,
     prepare,
 };
+use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::plan::workload;
@@ -17,7 +18,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_engine::util::spelling;
 use tribunal_report::progress::note;
 
-use super::Args;
+use super::{Args, database};
 use crate::cli::Failure;
 use crate::cli::run::audit::clock::Clock;
 
@@ -70,6 +71,9 @@ impl Args {
             return Err(Failure::usage(why).into());
         }
 
+        if settings.running_database().is_some() {
+            self.check_running_database()?;
+        }
         if settings.has_containers() {
             self.check_containers(&settings)?;
         }
@@ -114,6 +118,8 @@ impl Args {
         let real = |why: &str| Clock::Real(why.to_owned());
         let clock = if self.virtual_time {
             Clock::Virtual
+        } else if settings.running_database().is_some() {
+            real("the database is already running")
         } else if self.real_time {
             Clock::real_as_asked()
         } else if let Some(why) = entered_because() {
@@ -135,6 +141,10 @@ impl Args {
 
     /// Returns the subject file. For a built-in server, unpacks it, and also returns the parameter that its name sets.
     fn subject(&self) -> Result<(PathBuf, Option<built_in::Parameter>), Failure> {
+        if let Some(path) = self.subject_of_url()? {
+            return Ok((path, None));
+        }
+
         // `etcd`, `etdc` and `redis/failover` are names. `a.toml` and `dir/a` are paths.
         let is_name = |name: &&str| built_in::is_named(name) || !name.contains(['.', '/']);
         let name = self.file.to_str().filter(|_| !self.file.is_file());
@@ -210,7 +220,7 @@ impl Args {
 
     /// Returns the faults that the user asked for, or else those of the file's schedule, if it has one.
     fn faults(&self, settings: &Settings) -> Result<Faults, Failure> {
-        if self.self_test {
+        if self.self_test || settings.running_database().is_some() {
             return Ok(Faults {
                 nemesis: Selection::None,
                 added: Vec::new(),
@@ -271,7 +281,7 @@ impl Args {
         omissions: &mut Vec<Omission>,
     ) -> Result<BTreeSet<Capability>, Failure> {
         let mut claimed = claimed(nemesis, &[&settings.survives[..], added].concat());
-        if self.self_test {
+        if self.self_test && settings.running_database().is_none() {
             claimed.insert(Capability::Disk);
         }
         let mut skip = |why: String, faults: &str| {
@@ -376,20 +386,18 @@ impl Args {
             names => names.iter().map(|name| name.trim()).collect(),
         };
 
-        if self.load.level.is_some() && !names.iter().any(|name| name.starts_with("txn-")) {
+        let uses_level = |name: &str| {
+            name.starts_with("txn-")
+                || self.isolation.is_none() && settings.has_open_isolation(name)
+        };
+        if self.load.level.is_some() && !names.iter().copied().any(uses_level) {
             omissions.push(unused("--level", "it needs a workload of transactions"));
         }
 
         let options = self.options(audit, clock);
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
-            let (mut options, mut rate_per_s) = (options, self.rate);
-            if let Some((commands, rate)) = settings.load_without_clients(workload) {
-                options.concurrency = self.load.clients.map_or(commands, |_| options.concurrency);
-                if self.has_default_rate {
-                    (options.rate_per_s, rate_per_s) = (rate, rate.into());
-                }
-            }
+            let (options, rate_per_s) = self.load_of(settings, workload, options);
             let plan = Plan {
                 settings: settings.clone(),
                 workload,
@@ -405,11 +413,10 @@ impl Args {
                 repeated: faults.repeated.clone(),
                 claimed: claimed.clone(),
                 availability: self.load.availability,
-                isolation: self
-                    .load
-                    .level
-                    .clone()
-                    .filter(|_| workload.name.starts_with("txn-")),
+                isolation: self.levels(workload),
+                sql_isolation: settings
+                    .sql_isolation(workload.name, self.isolation, self.isolation_of_level)
+                    .map_err(Failure::usage)?,
                 directory: directory.to_owned(),
                 limits: Default::default(),
                 search: SearchOptions {
@@ -434,6 +441,41 @@ impl Args {
         Ok(plans)
     }
 
+    /// Applies the default load of test commands or of a running database. Also returns the exact rate.
+    fn load_of(
+        &self,
+        settings: &Settings,
+        workload: &workload::Entry,
+        mut options: workload::Options,
+    ) -> (workload::Options, f64) {
+        let of_database = settings
+            .running_database()
+            .map(|_| (database::CLIENTS, database::RATE));
+        let Some((clients, rate)) = settings.load_without_clients(workload).or(of_database) else {
+            return (options, self.rate);
+        };
+
+        if self.load.clients.is_none() {
+            options.concurrency = clients;
+        }
+        if !self.has_default_rate {
+            return (options, self.rate);
+        }
+        options.rate_per_s = rate;
+        (options, rate.into())
+    }
+
+    /// Returns the isolation levels to check, if the flags choose any for a workload.
+    fn levels(&self, workload: &workload::Entry) -> Option<RequiredLevels> {
+        if !workload.name.starts_with("txn-") {
+            return None;
+        }
+        self.load
+            .level
+            .clone()
+            .or_else(|| self.isolation?.keywords().parse().ok())
+    }
+
     /// Returns the options that all workloads share.
     fn options(&self, audit: &Audit, clock: &Clock) -> workload::Options {
         let mut options = self.load.options(
@@ -454,7 +496,9 @@ impl Args {
         if network != self.network.unwrap_or(settings.network) {
             omissions.push(Omission::Loopback);
         }
-        if !self.pcap && settings.other_machines().is_none() {
+        if settings.running_database().is_some() {
+            omissions.push(Omission::RunningDatabase);
+        } else if !self.pcap && settings.other_machines().is_none() {
             omissions.extend(clock.fallback());
         }
         if clock.is_real() {
@@ -470,6 +514,18 @@ impl Args {
     pub(super) fn described(&self, plans: &[Plan], clock: &Clock) -> String {
         let mut names: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
         names.dedup();
+        if let Some(url) = plans[0].settings.running_database() {
+            let level = plans[0]
+                .sql_isolation
+                .map(|it| format!(" at {}", it.keywords()));
+            let clients = counted(plans[0].options.concurrency as u64, "client");
+            return format!(
+                "{url}, workload {}{}, {clients}",
+                names.join(","),
+                level.unwrap_or_default()
+            );
+        }
+
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters
             .filter(|(_, value)| !value.is_empty())

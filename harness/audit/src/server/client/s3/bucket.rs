@@ -1,0 +1,271 @@
+//! Signed requests to one bucket, in path style. Redirects are not followed.
+
+use std::time::SystemTime;
+
+use aws_credential_types::Credentials;
+use aws_sigv4::http_request::{
+    PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings,
+    UriPathNormalizationMode, sign,
+};
+use aws_sigv4::sign::v4::SigningParams;
+use quick_xml::Reader;
+use quick_xml::escape::unescape;
+use quick_xml::events::Event;
+
+use crate::config::database::url::{Protocol, Url, split_port};
+use crate::output::shown;
+use crate::server::client::connections::Connections;
+use crate::server::client::error::{Error, SetupError};
+use crate::server::client::http::{self, Response};
+use crate::server::client::{credentials, database, redirect};
+
+pub(super) struct Bucket {
+    /// Requests go to its first address.
+    pub(super) url: Url,
+    pub(super) connections: Connections,
+    keys: Option<Credentials>,
+    region: String,
+}
+
+/// A request that did not succeed.
+pub(super) enum S3Error {
+    Connection(Error),
+    Reply {
+        status: u16,
+        code: String,
+        message: String,
+    },
+}
+
+impl Bucket {
+    pub(super) fn new(url: &Url, target: &database::Target<'_>) -> Result<Self, String> {
+        let mut connections = Connections::new(target.timeout());
+        if url.scheme == "s3+https" {
+            connections.use_tls()?;
+        }
+        Ok(Self {
+            url: url.clone(),
+            connections,
+            keys: credentials::aws_keys(url)?,
+            region: credentials::aws_region(url)?,
+        })
+    }
+
+    /// Sends a request once. `path` follows the name of the bucket.
+    pub(super) fn send(
+        &mut self,
+        method: &str,
+        path: &str,
+        condition: Option<(&str, &str)>,
+        body: &str,
+    ) -> Result<Response, S3Error> {
+        let host = self.url.addresses[0].clone();
+        let address = match split_port(&host).1 {
+            Some(_) => host.clone(),
+            None if self.url.scheme == "s3+https" => format!("{host}:443"),
+            None => format!("{host}:80"),
+        };
+        let target = redirect::Target {
+            address,
+            host,
+            path: format!("/{}{path}", self.url.database),
+        };
+
+        let mut headers =
+            Vec::from_iter(condition.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        headers.push(("host".to_owned(), target.host.clone()));
+        let signed = self.sign(method, &target, &mut headers, body);
+        signed.map_err(|why| {
+            S3Error::Connection(Error::Definite(format!("cannot sign the request: {why}")))
+        })?;
+
+        let request = http::Request::plain(method, &headers, body).encode(&target);
+        match self
+            .connections
+            .exchange(&target.address, &request, |it| http::receive(it, method))
+        {
+            Ok(response) if response.status < 300 => Ok(response),
+            Ok(response) => {
+                // Other parts of the reply may repeat a session token.
+                let [code, message] =
+                    ["Code", "Message"].map(|it| shown(&elements(&response.text, it).concat()));
+                Err(S3Error::Reply {
+                    status: response.status,
+                    code,
+                    message,
+                })
+            }
+            Err(error) => {
+                self.url.addresses.rotate_left(1);
+                Err(S3Error::Connection(error))
+            }
+        }
+    }
+
+    fn sign(
+        &self,
+        method: &str,
+        target: &redirect::Target,
+        headers: &mut Vec<(String, String)>,
+        body: &str,
+    ) -> anyhow::Result<()> {
+        let Some(keys) = &self.keys else {
+            return Ok(());
+        };
+        let mut settings = SigningSettings::default();
+        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
+        settings.percent_encoding_mode = PercentEncodingMode::Single;
+        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
+
+        let identity = keys.clone().into();
+        let parameters = SigningParams::builder()
+            .identity(&identity)
+            .region(&self.region)
+            .name("s3")
+            .time(SystemTime::now())
+            .settings(settings)
+            .build()?;
+        let request = SignableRequest::new(
+            method,
+            format!("http://{}{}", target.host, target.path),
+            headers
+                .iter()
+                .map(|(name, value)| (name.as_str(), value.as_str())),
+            SignableBody::Bytes(body.as_bytes()),
+        )?;
+
+        let (added, _) = sign(request, &parameters.into())?.into_parts();
+        headers.extend(
+            added
+                .headers()
+                .map(|(name, value)| (name.to_owned(), value.to_owned())),
+        );
+        Ok(())
+    }
+
+    /// Returns the rest of each key that has a prefix, from all pages of the listing. It begins after the key `after`.
+    pub(super) fn list(
+        &mut self,
+        prefix: &str,
+        after: Option<&str>,
+    ) -> Result<Vec<String>, S3Error> {
+        let mut names = Vec::new();
+        let mut start = after
+            .map(|it| format!("&start-after={}", http::escaped(it)))
+            .unwrap_or_default();
+        loop {
+            let page = self
+                .send(
+                    "GET",
+                    &format!("?list-type=2&prefix={}{start}", http::escaped(prefix)),
+                    None,
+                    "",
+                )?
+                .text;
+            let keys = elements(&page, "Key");
+            names.extend(
+                keys.iter()
+                    .filter_map(|it| it.strip_prefix(prefix))
+                    .map(str::to_owned),
+            );
+
+            let is_whole = page.ends_with("Result>");
+            match (
+                &*elements(&page, "IsTruncated").concat(),
+                elements(&page, "NextContinuationToken").first(),
+            ) {
+                ("false", _) if is_whole => return Ok(names),
+                ("true", Some(token)) if is_whole => {
+                    start = format!("&continuation-token={}", http::escaped(token))
+                }
+                _ => {
+                    return Err(S3Error::Connection(Error::Definite(
+                        "the reply is not a complete listing of S3".to_owned(),
+                    )));
+                }
+            }
+        }
+    }
+}
+
+/// Returns the texts of the XML elements with a name.
+fn elements(xml: &str, name: &str) -> Vec<String> {
+    let mut reader = Reader::from_str(xml);
+    let mut texts = Vec::new();
+    loop {
+        match reader.read_event() {
+            Ok(Event::Start(tag)) if tag.local_name().as_ref() == name.as_bytes() => {
+                let span = reader.read_to_end(tag.name()).unwrap_or_default();
+                let text = xml.get(span.start as usize..span.end as usize);
+                texts.extend(text.and_then(|it| unescape(it).ok()).map(String::from));
+            }
+            Ok(Event::Eof) | Err(_) => return texts,
+            Ok(_) => {}
+        }
+    }
+}
+
+impl S3Error {
+    pub(super) fn has_code(&self, wanted: &str) -> bool {
+        matches!(self, Self::Reply { code, .. } if code == wanted)
+    }
+
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Self::Connection(Error::Definite(why) | Error::Indeterminate(why)) => why.clone(),
+            Self::Reply { status, code, .. } if code.is_empty() => format!("HTTP {status}"),
+            Self::Reply {
+                status,
+                code,
+                message,
+            } => format!("{} (HTTP {status}, {code})", message.trim_end_matches('.')),
+        }
+    }
+
+    /// Returns whether the request has had no effect, according to "Error responses" and "Conditional writes" in the
+    /// manual of Amazon S3. A server error or a timeout says nothing about that.
+    pub(super) fn is_definite(&self) -> bool {
+        matches!(
+            self,
+            Self::Connection(Error::Definite(_))
+                | Self::Reply {
+                    status: 403 | 412 | 501,
+                    ..
+                }
+        ) || ["NoSuchKey", "NoSuchBucket", "ConditionalRequestConflict"]
+            .iter()
+            .any(|it| self.has_code(it))
+    }
+
+    /// Describes an error of the setup with its remedy.
+    pub(super) fn in_setup(&self, url: &Url) -> SetupError {
+        let why = format!(
+            "cannot use the bucket `{}`: {}",
+            url.database,
+            self.describe()
+        );
+        let remedy = match self {
+            Self::Connection(_) => {
+                return SetupError::Transient(format!(
+                    "{why}; check the URL, and that the server is running"
+                ));
+            }
+            Self::Reply {
+                status: 429 | 500..,
+                ..
+            } => return SetupError::Transient(why),
+            _ if self.has_code("NoSuchBucket") => "create it, or name another one in the URL",
+            _ if self.has_code("AccessDenied") => &format!(
+                "the keys must allow listing, reading, writing and deleting objects; {}",
+                Protocol::S3.password_hint()
+            ),
+            Self::Reply {
+                status: 401 | 403, ..
+            } => Protocol::S3.password_hint(),
+            Self::Reply { .. } => {
+                "check the URL's scheme and host, and set the region with ?region=NAME"
+            }
+        };
+        SetupError::Permanent(format!("{why}; {remedy}"))
+    }
+}

@@ -1,0 +1,278 @@
+//! The built-in client for S3, on top of the one for HTTP.
+//!
+//! | operation | request |
+//! |---|---|
+//! | `cas x [3 4]` | `PUT PREFIX/x` with the body `4`, and `If-Match` with the ETag of `3` |
+//! | `add 3`, `read` of a set | `PUT PREFIX/set/3`, and a listing of `PREFIX/set/` |
+//! | `generate` | `PUT` of the next number in `PREFIX/ids/`, with `If-None-Match: *` |
+
+mod bucket;
+
+use std::time::Duration;
+
+use md5::{Digest, Md5};
+use serde_json::Value as Json;
+
+use self::bucket::{Bucket, S3Error};
+use super::database::{Database, Target};
+use super::error::{Error, SetupError};
+use super::http::Response;
+
+/// The object with which the setup checks permissions.
+const TRIAL_OBJECT: &str = "trial";
+
+/// Time for the last requests of killed clients to finish, before the objects are removed.
+const LAST_REQUESTS: Duration = Duration::from_millis(300);
+
+pub(super) struct S3Client<'a> {
+    target: &'a Target<'a>,
+    primary: Bucket,
+    replica: Option<Bucket>,
+    /// True if the last ETag was the MD5 digest of its object. A compare-and-set then needs no read before it, and also
+    /// reaches objects that have been changed or deleted.
+    has_md5_etags: bool,
+    /// The highest number that is known to be taken.
+    last_id: Option<u64>,
+}
+
+fn md5_etag(body: &str) -> String {
+    format!("\"{:032x}\"", u128::from_be_bytes(Md5::digest(body).into()))
+}
+
+fn parse(text: &str) -> Json {
+    serde_json::from_str(text).unwrap_or_else(|_| text.into())
+}
+
+fn refused(why: impl Into<String>) -> S3Error {
+    S3Error::Connection(Error::Definite(why.into()))
+}
+
+impl<'a> S3Client<'a> {
+    pub(super) fn new(target: &'a Target<'a>) -> Result<Self, String> {
+        Ok(Self {
+            target,
+            primary: Bucket::new(&target.url, target)?,
+            replica: target
+                .replica
+                .as_ref()
+                .map(|it| Bucket::new(it, target))
+                .transpose()?,
+            has_md5_etags: false,
+            last_id: None,
+        })
+    }
+
+    fn key(&self, name: &str) -> String {
+        format!("{}/{name}", self.target.options.table)
+    }
+
+    fn bucket(&mut self, is_replica: bool) -> &mut Bucket {
+        match &mut self.replica {
+            Some(replica) if is_replica => replica,
+            _ => &mut self.primary,
+        }
+    }
+
+    fn request(&mut self, call: &Json) -> Result<Json, S3Error> {
+        let workload = self.target.placeholders.workload;
+        let name = match &call["key"] {
+            Json::Null => workload.to_owned(),
+            key => key.to_string().replace('"', ""),
+        };
+        let value = &call["value"];
+        let is_replica = call["replica"] == true;
+
+        match call["f"].as_str().unwrap_or_default() {
+            "read" if workload == "set" => {
+                let prefix = self.key("set/");
+                return Ok(self
+                    .bucket(is_replica)
+                    .list(&prefix, None)?
+                    .iter()
+                    .map(|it| parse(it))
+                    .collect());
+            }
+            "read" => {
+                return Ok(self
+                    .get(&name, is_replica)?
+                    .map_or(Json::Null, |it| parse(&it.text)));
+            }
+            "generate" => return self.claim_id(),
+
+            "write" => self.put(&name, value, None)?,
+            "add" => self.put(&format!("set/{value}"), value, None)?,
+            "cas" => self.compare_and_set(&name, &value[0], &value[1])?,
+            "delete" => self.delete(&name)?,
+            other => return Err(refused(format!("the S3 client has no operation `{other}`"))),
+        }
+        Ok(Json::Null)
+    }
+
+    fn get(&mut self, name: &str, is_replica: bool) -> Result<Option<Response>, S3Error> {
+        let path = format!("/{}", self.key(name));
+        match self.bucket(is_replica).send("GET", &path, None, "") {
+            Err(error) if error.has_code("NoSuchKey") => Ok(None),
+            result => result.map(Some),
+        }
+    }
+
+    fn put(
+        &mut self,
+        name: &str,
+        value: &Json,
+        condition: Option<(&str, &str)>,
+    ) -> Result<(), S3Error> {
+        let body = value.to_string();
+        let response =
+            self.primary
+                .send("PUT", &format!("/{}", self.key(name)), condition, &body)?;
+        self.has_md5_etags = response.headers.get("etag") == Some(&md5_etag(&body));
+        Ok(())
+    }
+
+    fn delete(&mut self, name: &str) -> Result<(), S3Error> {
+        match self
+            .primary
+            .send("DELETE", &format!("/{}", self.key(name)), None, "")
+        {
+            Err(error) if error.has_code("NoSuchKey") => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    fn compare_and_set(&mut self, name: &str, old: &Json, new: &Json) -> Result<(), S3Error> {
+        let etag = if self.has_md5_etags {
+            md5_etag(&old.to_string())
+        } else {
+            let current = self.get(name, false).map_err(|it| refused(it.describe()))?;
+            let mut current = current
+                .filter(|it| parse(&it.text) == *old)
+                .ok_or_else(|| refused("the value differs"))?;
+            current
+                .headers
+                .remove("etag")
+                .ok_or_else(|| refused("the object has no ETag"))?
+        };
+        self.put(name, new, Some(("if-match", &etag)))
+    }
+
+    /// Claims the next number, as the commit log of a table format does. Only one client may succeed.
+    fn claim_id(&mut self) -> Result<Json, S3Error> {
+        let name = |id: u64| format!("ids/{id:012}");
+        let after = self.last_id.map(|it| self.key(&name(it)));
+        let taken = self
+            .primary
+            .list(&self.key("ids/"), after.as_deref())
+            .map_err(|it| refused(it.describe()))?;
+        self.last_id = taken
+            .iter()
+            .filter_map(|it| it.parse().ok())
+            .max()
+            .or(self.last_id);
+
+        let id = self.last_id.unwrap_or_default() + 1;
+        self.put(&name(id), &id.into(), Some(("if-none-match", "*")))?;
+        Ok(id.into())
+    }
+
+    fn try_permissions(&mut self) -> Result<(), S3Error> {
+        match self.primary.list(&self.key(""), None) {
+            Err(error) if error.has_code("NoSuchBucket") && !self.target.tables.is_attached() => {
+                self.primary.send("PUT", "", None, "")?;
+            }
+            // A gateway may keep its objects in a store that outlives the run.
+            left => left?.iter().try_for_each(|name| self.delete(name))?,
+        }
+
+        // Nothing is written that could not be removed.
+        self.delete(TRIAL_OBJECT)?;
+        self.put(TRIAL_OBJECT, &0.into(), None)?;
+        self.get(TRIAL_OBJECT, false).map(drop)
+    }
+}
+
+impl Database for S3Client<'_> {
+    fn perform(&mut self, call: &Json) -> Result<Json, Error> {
+        self.request(call).map_err(|error| {
+            let why = error.describe();
+            let definite = &self.target.tables.client.get_ref().definite;
+            let is_listed = matches!(error, S3Error::Reply { .. })
+                && definite
+                    .iter()
+                    .filter_map(|it| it.as_name())
+                    .any(|it| why.contains(it));
+
+            if error.is_definite() || is_listed {
+                Error::Definite(why)
+            } else {
+                Error::Indeterminate(why)
+            }
+        })
+    }
+
+    fn take_unframed(&mut self) -> bool {
+        [false, true]
+            .map(|is_replica| std::mem::take(&mut self.bucket(is_replica).connections.was_unframed))
+            .contains(&true)
+    }
+
+    fn check_health(&mut self) -> Result<(), SetupError> {
+        self.get(TRIAL_OBJECT, false)
+            .map(drop)
+            .map_err(|it| it.in_setup(&self.target.url))
+    }
+
+    fn create(&mut self) -> Result<(), SetupError> {
+        self.try_permissions()
+            .map_err(|it| it.in_setup(&self.target.url))
+    }
+
+    fn check_servers(&mut self) -> Result<(), SetupError> {
+        let path = format!("/{}", self.key(TRIAL_OBJECT));
+        let is_attached = self.target.tables.is_attached();
+
+        for bucket in [&mut self.primary].into_iter().chain(&mut self.replica) {
+            for address in bucket.url.addresses.clone() {
+                match bucket.send("GET", &path, None, "") {
+                    Ok(_) => bucket.url.addresses.rotate_left(1),
+                    Err(error) if error.has_code("NoSuchKey") => {
+                        return Err(SetupError::Transient(format!(
+                            "a new object has not reached {address}; check that it serves the same bucket"
+                        )));
+                    }
+                    Err(error) if is_attached => {
+                        return Err(SetupError::Permanent(error.in_setup(&bucket.url).message()));
+                    }
+                    Err(error) => {
+                        return Err(SetupError::Transient(error.in_setup(&bucket.url).message()));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn remove(&mut self) -> Result<(), SetupError> {
+        std::thread::sleep(LAST_REQUESTS);
+        let url = &self.target.url;
+        let names = self
+            .primary
+            .list(&self.key(""), None)
+            .map_err(|it| it.in_setup(url))?;
+        for name in &names {
+            self.delete(name).map_err(|it| it.in_setup(url))?;
+        }
+
+        match self
+            .primary
+            .list(&self.key(""), None)
+            .map_err(|it| it.in_setup(url))?
+            .len()
+        {
+            0 => Ok(()),
+            left => Err(SetupError::Transient(format!(
+                "{left} objects are still listed"
+            ))),
+        }
+    }
+}

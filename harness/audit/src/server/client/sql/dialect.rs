@@ -1,0 +1,130 @@
+//! Chooses one form of a statement, and fills it in.
+//!
+//! `read` has three forms. Seed 0 mixes all of them, and another seed may use only the one with the secondary index.
+//! Within a seed, the choice depends on the operation alone, so shrinking does not change the statements that remain.
+
+use serde_json::Value as Json;
+use tribunal_engine::plan::stream::Stream;
+
+use super::errors::SqlError;
+use crate::config::database::statements::Statements;
+use crate::config::database::url::Protocol;
+use crate::config::placeholders::replace_placeholders;
+use crate::server::client::database::Target;
+
+/// The placeholders of one statement, each with its SQL literal.
+pub(super) type Arguments<'a> = &'a [(&'a str, &'a str)];
+
+pub(super) struct Dialect<'a> {
+    pub(super) target: &'a Target<'a>,
+    pub(super) statements: Statements,
+}
+
+impl<'a> Dialect<'a> {
+    pub(super) fn new(target: &'a Target<'a>) -> Self {
+        Self {
+            target,
+            statements: Statements::new(target.url.protocol, &target.tables.sql),
+        }
+    }
+
+    pub(super) fn workload(&self) -> &str {
+        self.target.placeholders.workload
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        !self.statements.forms(name).is_empty()
+    }
+
+    /// Returns a form of a statement that is not switched off. `salt` identifies its place in an operation.
+    pub(super) fn statement(
+        &self,
+        name: &str,
+        arguments: Arguments<'_>,
+        salt: u64,
+    ) -> Result<String, SqlError> {
+        let forms = self.statements.forms(name);
+        self.fill(
+            &forms[choose(self.target.options.seed, name, forms.len(), salt)],
+            arguments,
+        )
+    }
+
+    pub(super) fn fill(&self, form: &str, arguments: Arguments<'_>) -> Result<String, SqlError> {
+        let options = &self.target.options;
+        let filled = replace_placeholders(form.trim().trim_end_matches(';'), &mut |name| {
+            let value = match name {
+                "table" => &options.table,
+                "isolation" => options.isolation.map_or("", |it| it.keywords()),
+                "key_type" if self.has_text_keys() => "VARCHAR(64)",
+                "key_type" => "BIGINT",
+                "value_type" if self.workload() == "bank" => "BIGINT",
+                "value_type" if self.target.url.protocol == Protocol::MySql => "LONGTEXT",
+                "value_type" => "TEXT",
+                _ => match arguments.iter().find(|it| it.0 == name) {
+                    Some(argument) => argument.1,
+                    None => return self.target.placeholders.text(name),
+                },
+            };
+            Ok(value.to_owned())
+        });
+        filled.map_err(SqlError::Settings)
+    }
+
+    fn has_text_keys(&self) -> bool {
+        matches!(self.workload(), "append" | "bank" | "kv" | "register")
+    }
+
+    /// Returns the literal for a key. A workload without keys uses its name.
+    pub(super) fn key(&self, key: &Json) -> String {
+        if key.is_null() {
+            return format!("'{}'", self.workload());
+        }
+        literal(key, self.has_text_keys())
+    }
+
+    pub(super) fn value(&self, value: &Json) -> String {
+        literal(value, self.workload() != "bank")
+    }
+}
+
+/// Writes a number, or a text of a built-in workload, which has only letters, digits and `_`.
+fn literal(value: &Json, is_text: bool) -> String {
+    match value {
+        Json::String(text) => format!("'{}'", text.replace('\'', "''")),
+        number if is_text => format!("'{number}'"),
+        number => number.to_string(),
+    }
+}
+
+/// Returns the index of one of `count` forms. Every third seed keeps to one form of each statement.
+fn choose(seed: u64, name: &str, count: usize, salt: u64) -> usize {
+    if count == 1 {
+        return 0;
+    }
+    let draw = Stream::STATEMENTS
+        .of(seed)
+        .fork(crc32fast::hash(name.as_bytes()).into());
+    draw.fork(if seed % 3 == 2 { 0 } else { salt }).index(count)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn some_seeds_mix_all_forms_and_others_keep_to_one() {
+        let used = |seed| {
+            Vec::from_iter(BTreeSet::from_iter(
+                (0..50).map(|salt| choose(seed, "read", 3, salt)),
+            ))
+        };
+        assert_eq!(used(0), [0, 1, 2]);
+        assert_eq!(
+            BTreeSet::from_iter((0..60).map(used)),
+            [vec![0], vec![1], vec![2], vec![0, 1, 2]].into()
+        );
+    }
+}

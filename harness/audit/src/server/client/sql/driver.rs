@@ -1,0 +1,183 @@
+//! A blocking connection to PostgreSQL or MySQL. sqlx speaks the protocols, and without a pool it repeats nothing.
+
+use std::cell::Cell;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use sqlx::mysql::MySqlConnectOptions;
+use sqlx::postgres::PgConnectOptions;
+use sqlx::{
+    AssertSqlSafe, ColumnIndex, ConnectOptions, Connection as _, Decode, MySqlConnection,
+    PgConnection, Row,
+};
+use tokio::runtime::{Builder, Runtime};
+use tracing::{Dispatch, Level, Subscriber};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
+
+use super::errors::SqlError;
+use crate::config::database::url::{Protocol, Url, decode};
+
+/// The rows of a result, with each value as text.
+pub(super) type Rows = Vec<Vec<Option<String>>>;
+
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
+    Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a client has descriptors left")
+});
+
+/// Notices the warnings of PostgreSQL, which sqlx only logs.
+static WARNINGS: LazyLock<Dispatch> = LazyLock::new(|| {
+    let warnings = Targets::new().with_target("sqlx::postgres::notice", Level::WARN);
+    tracing_subscriber::registry()
+        .with(WarningFlag)
+        .with(warnings)
+        .into()
+});
+
+thread_local! {
+    static HAS_WARNING: Cell<bool> = const { Cell::new(false) };
+}
+
+struct WarningFlag;
+
+impl<S: Subscriber> Layer<S> for WarningFlag {
+    fn on_event(&self, _: &tracing::Event<'_>, _: Context<'_, S>) {
+        HAS_WARNING.set(true);
+    }
+}
+
+enum Driver {
+    Postgres(PgConnection),
+    MySql(MySqlConnection),
+}
+
+pub(super) struct Connection {
+    driver: Driver,
+    pub(super) address: String,
+    pub(super) timeout: Option<Duration>,
+}
+
+/// The result of a statement that returns no rows.
+pub(super) struct Executed {
+    /// The number of rows that it has matched.
+    pub(super) rows: u64,
+    pub(super) has_warning: bool,
+}
+
+impl Connection {
+    pub(super) fn open(
+        url: &Url,
+        address: &str,
+        timeout: Option<Duration>,
+    ) -> Result<Self, SqlError> {
+        let Url {
+            user,
+            database,
+            query,
+            ..
+        } = url;
+        let driver = if url.protocol == Protocol::Postgres {
+            // The driver looks into ~/.pgpass while it parses the URL, so the user must be in it.
+            let user = if user.is_empty() {
+                String::new()
+            } else {
+                format!("user={}&", user.replace('+', "%2B"))
+            };
+            let mut options: PgConnectOptions =
+                format!("postgres://{address}/{database}?{user}{query}").parse()?;
+            if let Some(password) = &url.password {
+                options = options.password(password);
+            }
+            // Connection poolers refuse startup parameters that they do not know.
+            let options = options.extra_float_digits(None).disable_statement_logging();
+            Driver::Postgres(block_on(timeout, options.connect())?)
+        } else {
+            let mut options: MySqlConnectOptions =
+                format!("mysql://{address}/{database}?{query}").parse()?;
+            if !user.is_empty() {
+                options = options.username(&decode(user));
+            }
+            if let Some(password) = url.password.as_ref().filter(|it| !it.is_empty()) {
+                options = options.password(password);
+            }
+            // The session keeps the server's defaults, as that of a maintainer who repeats the statements does.
+            let options = options
+                .pipes_as_concat(false)
+                .no_engine_substitution(false)
+                .timezone(None);
+            Driver::MySql(block_on(
+                timeout,
+                options.disable_statement_logging().connect(),
+            )?)
+        };
+        Ok(Self {
+            driver,
+            address: address.to_owned(),
+            timeout,
+        })
+    }
+
+    pub(super) fn execute(&mut self, sql: &str) -> Result<Executed, SqlError> {
+        let statement = sqlx::raw_sql(AssertSqlSafe(sql));
+        HAS_WARNING.set(false);
+        let rows = match &mut self.driver {
+            Driver::Postgres(it) => block_on(self.timeout, statement.execute(it))?.rows_affected(),
+            Driver::MySql(it) => block_on(self.timeout, statement.execute(it))?.rows_affected(),
+        };
+        Ok(Executed {
+            rows,
+            has_warning: HAS_WARNING.get(),
+        })
+    }
+
+    pub(super) fn query(&mut self, sql: &str) -> Result<Rows, SqlError> {
+        let statement = sqlx::raw_sql(AssertSqlSafe(sql));
+        match &mut self.driver {
+            Driver::Postgres(it) => to_text(&block_on(self.timeout, statement.fetch_all(it))?),
+            Driver::MySql(it) => to_text(&block_on(self.timeout, statement.fetch_all(it))?),
+        }
+    }
+
+    /// Ends the session properly, so that the server logs no error.
+    pub(super) fn close(self) {
+        // The socket is closed in any case.
+        let _ = match self.driver {
+            Driver::Postgres(it) => block_on(self.timeout, it.close()),
+            Driver::MySql(it) => block_on(self.timeout, it.close()),
+        };
+    }
+}
+
+fn block_on<T>(
+    timeout: Option<Duration>,
+    future: impl Future<Output = sqlx::Result<T>>,
+) -> Result<T, SqlError> {
+    let _guard = tracing::dispatcher::set_default(&WARNINGS);
+    let Some(timeout) = timeout else {
+        return Ok(RUNTIME.block_on(future)?);
+    };
+
+    match RUNTIME.block_on(async { tokio::time::timeout(timeout, future).await }) {
+        Ok(result) => Ok(result?),
+        Err(_) => Err(SqlError::Connection(format!(
+            "no answer within {timeout:.1?}"
+        ))),
+    }
+}
+
+/// Converts the rows of a statement that was not prepared. Both protocols send its values as text, whatever their types.
+fn to_text<R: Row>(rows: &[R]) -> Result<Rows, SqlError>
+where
+    usize: ColumnIndex<R>,
+    for<'r> String: Decode<'r, R::Database>,
+{
+    let values = |row: &R| {
+        (0..row.len())
+            .map(|column| row.try_get_unchecked(column))
+            .collect()
+    };
+    Ok(rows.iter().map(values).collect::<sqlx::Result<_>>()?)
+}

@@ -1,0 +1,130 @@
+//! Classifies the errors of SQL databases, after "PostgreSQL Error Codes" and MySQL's "Server Error Message Reference".
+
+use std::fmt;
+
+use sqlx::mysql::MySqlDatabaseError;
+
+use crate::config::database::url::Protocol;
+use crate::output::shown;
+use crate::server::client::error::SetupError;
+
+/// The errors that mean that a transaction was rolled back, even in reply to `COMMIT`.
+///
+/// Not among them are 40003 (`statement_completion_unknown`), MySQL's 1180 (error during commit), and 3101, which a
+/// member of Group Replication also returns when it leaves its group with a commit in flight.
+const ROLLED_BACK: [&str; 7] = [
+    "40001", // serialization_failure
+    "40002", // transaction_integrity_constraint_violation
+    "40P01", // deadlock_detected
+    "23505", // unique_violation
+    "1020",  // ER_CHECKREAD
+    "1062",  // ER_DUP_ENTRY
+    "1213",  // ER_LOCK_DEADLOCK
+];
+
+const BAD_LOGIN: [&str; 4] = ["28000", "28P01", "1045", "1698"];
+const NO_DATABASE: [&str; 2] = ["3D000", "1049"];
+const NO_PRIVILEGE: [&str; 6] = ["42501", "3F000", "1044", "1130", "1142", "1227"];
+const NO_TABLE: [&str; 2] = ["42P01", "1146"];
+
+/// The classes of SQLSTATE for statements that can never work: unsupported features, bad data, and bad syntax.
+const BAD_STATEMENT: [&str; 4] = ["0A", "21", "22", "42"];
+
+#[derive(Debug)]
+pub(super) enum SqlError {
+    /// The server's answer. `code` is the error number of MySQL, or else the SQLSTATE.
+    Server {
+        code: String,
+        state: String,
+        message: String,
+    },
+    /// There is no connection, or it can no longer be used.
+    Connection(String),
+    /// The URL or the subject file is wrong.
+    Settings(String),
+    /// The operation does not apply to the data, as when a compare-and-set finds another value.
+    Refused(&'static str),
+}
+
+impl SqlError {
+    fn is_in(&self, codes: &[&str]) -> bool {
+        matches!(self, Self::Server { code, .. } if codes.contains(&code.as_str()))
+    }
+
+    pub(super) fn is_rollback(&self) -> bool {
+        matches!(self, Self::Refused(_)) || self.is_in(&ROLLED_BACK)
+    }
+
+    pub(super) fn is_missing_database(&self) -> bool {
+        self.is_in(&NO_DATABASE)
+    }
+
+    pub(super) fn is_missing_table(&self) -> bool {
+        self.is_in(&NO_TABLE)
+    }
+
+    /// Describes an error of the setup with its remedy. `what` is the step that has failed.
+    pub(super) fn in_setup(&self, protocol: Protocol, what: &str) -> SetupError {
+        let remedy = match self {
+            _ if self.is_in(&BAD_LOGIN) => {
+                &format!("check the user, and {}", protocol.password_hint())
+            }
+            _ if self.is_missing_database() => "create it, or name another one in the URL",
+            _ if self.is_in(&NO_PRIVILEGE) => {
+                "the database must exist, and the user must be allowed to create, use and drop tables in it"
+            }
+            Self::Server { state, .. }
+                if BAD_STATEMENT.iter().any(|class| state.starts_with(class)) =>
+            {
+                "replace the statement in the [sql] table of a subject file"
+            }
+            Self::Settings(_) => "check the URL and its parameters",
+            Self::Connection(_) => {
+                return SetupError::Transient(format!(
+                    "{what}: {self}; check the address, and that the server is running"
+                ));
+            }
+            _ => return SetupError::Transient(format!("{what}: {self}")),
+        };
+        SetupError::Permanent(format!("{what}: {self}; {remedy}"))
+    }
+}
+
+impl From<sqlx::Error> for SqlError {
+    fn from(error: sqlx::Error) -> Self {
+        match error {
+            sqlx::Error::Database(error) => {
+                let state = error.code().unwrap_or_default().into_owned();
+                let number = error.try_downcast_ref().map(MySqlDatabaseError::number);
+                Self::Server {
+                    code: number.map_or_else(|| state.clone(), |it| it.to_string()),
+                    state,
+                    message: shown(error.message()),
+                }
+            }
+            sqlx::Error::Configuration(why) | sqlx::Error::Tls(why) => {
+                Self::Settings(why.to_string())
+            }
+            sqlx::Error::Io(error)
+                if error.get_ref().is_some_and(|it| it.is::<rustls::Error>()) =>
+            {
+                Self::Settings(format!("TLS: {error}"))
+            }
+            sqlx::Error::Io(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
+                Self::Connection("the server closed the connection".to_owned())
+            }
+            sqlx::Error::Io(error) => Self::Connection(error.to_string()),
+            other => Self::Connection(shown(&other.to_string())),
+        }
+    }
+}
+
+impl fmt::Display for SqlError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Server { code, message, .. } => write!(f, "{message} ({code})"),
+            Self::Connection(why) | Self::Settings(why) => f.write_str(why),
+            Self::Refused(why) => f.write_str(why),
+        }
+    }
+}

@@ -1,0 +1,259 @@
+//! Creates and drops the table of a run. It also tries each form of each statement, because one that always fails would
+//! only make some operations fail, and go unnoticed.
+
+use serde_json::Value as Json;
+use tribunal_engine::plan::workload::{ACCOUNTS, OPENING_BALANCE};
+
+use super::dialect::Dialect;
+use super::driver::Connection;
+use super::errors::SqlError;
+use super::operations::statements_of;
+use super::servers::{self, Role};
+use crate::config::database::url::{Protocol, Url, decode};
+use crate::config::sql_isolation::SqlIsolation;
+use crate::server::client::error::SetupError;
+use crate::statement_log::StatementLog;
+
+/// The key and the value with which statements are tried. No workload uses that key.
+const TRIAL_KEY: i64 = -1;
+const TRIAL_VALUE: i64 = 0;
+
+pub(super) struct Setup<'a> {
+    pub(super) dialect: &'a Dialect<'a>,
+}
+
+impl Setup<'_> {
+    pub(super) fn create(&self, log: &mut StatementLog) -> Result<(), SetupError> {
+        let dialect = self.dialect;
+        let mut connection = self.connect()?;
+        // An earlier attempt may have left the table. In MySQL, this also shows that it may be dropped in the end.
+        self.execute(&mut connection, "drop", &TRIAL_KEY.into(), TRIAL_VALUE)?;
+
+        let mut sent = Vec::new();
+        for name in ["create", "index", "session"]
+            .into_iter()
+            .filter(|it| dialect.has(it))
+        {
+            sent.push(self.execute(&mut connection, name, &TRIAL_KEY.into(), TRIAL_VALUE)?);
+        }
+        self.try_forms(&mut connection)?;
+
+        if dialect.workload() == "bank" {
+            for account in ACCOUNTS {
+                self.execute(&mut connection, "insert", &account.into(), OPENING_BALANCE)?;
+            }
+        }
+        // The session may have switched autocommit off.
+        if dialect.has("begin") {
+            self.send_all(&mut connection, &[("begin", 0), ("commit", 0)])?;
+        }
+
+        sent.iter().for_each(|sql| log.statement(sql));
+        connection.close();
+        Ok(())
+    }
+
+    /// Tries all forms in transactions that are rolled back, or else delete their row.
+    fn try_forms(&self, connection: &mut Connection) -> Result<(), SetupError> {
+        let dialect = self.dialect;
+        let mut names = [&["insert"], statements_of(dialect.workload()), &["delete"]].concat();
+        if dialect.has("begin") {
+            names = [&["begin"], &names[..], &["rollback", "begin", "commit"]].concat();
+        }
+
+        let rounds = names
+            .iter()
+            .map(|it| dialect.statements.forms(it).len())
+            .max();
+        for form in 0..rounds.unwrap_or_default() {
+            self.send_all(
+                connection,
+                &Vec::from_iter(names.iter().map(|name| (*name, form))),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Checks that every server has the table and its rows, and that replicas accept the transactions.
+    pub(super) fn check_servers(&self) -> Result<(), SetupError> {
+        let target = self.dialect.target;
+        for address in &target.url.addresses {
+            self.check_server(&target.url, address)?.close();
+        }
+
+        let Some(url) = &target.replica else {
+            return Ok(());
+        };
+        for address in &url.addresses {
+            let mut connection = self.check_server(url, address)?;
+            if self.dialect.has("begin") {
+                let read = statements_of(self.dialect.workload())[0];
+                let tried =
+                    self.send_all(&mut connection, &[("begin", 0), (read, 0), ("commit", 0)]);
+                if matches!(tried, Err(SetupError::Permanent(_)))
+                    && target.options.isolation == Some(SqlIsolation::Serializable)
+                {
+                    return Err(SetupError::Permanent(format!(
+                        "the replica {address} refuses SERIALIZABLE transactions; choose a weaker level, as with \
+                         `--level snapshot-isolation`"
+                    )));
+                }
+                tried?;
+            }
+            connection.close();
+        }
+        Ok(())
+    }
+
+    fn check_server(&self, url: &Url, address: &str) -> Result<Connection, SetupError> {
+        let dialect = self.dialect;
+        let lags = || {
+            SetupError::Transient(format!(
+                "the new table has not reached {address}; check that it replicates the primary"
+            ))
+        };
+        let is_attached = dialect.target.tables.is_attached();
+
+        let mut connection = match servers::open(dialect, url, address, dialect.target.timeout()) {
+            Ok(connection) => connection,
+            Err(error) if is_attached => {
+                return Err(SetupError::Permanent(
+                    self.cannot_connect(address, &error).message(),
+                ));
+            }
+            // The database and the user are replicated too.
+            Err(error) => {
+                return Err(SetupError::Transient(
+                    self.cannot_connect(address, &error).message(),
+                ));
+            }
+        };
+
+        let read = statements_of(dialect.workload())[0];
+        let sql = dialect.statement(read, &[("key", &dialect.key(&TRIAL_KEY.into()))], 0);
+        match sql.and_then(|sql| connection.query(&sql)) {
+            Ok(rows) if dialect.workload() == "bank" && rows.len() < ACCOUNTS.len() => Err(lags()),
+            Ok(_) => Ok(connection),
+            Err(error) if error.is_missing_table() => Err(lags()),
+            Err(error) => {
+                Err(error.in_setup(url.protocol, &format!("cannot read the table at {address}")))
+            }
+        }
+    }
+
+    pub(super) fn drop_table(&self) -> Result<(), SetupError> {
+        let mut connection = self.connect()?;
+        self.send_all(&mut connection, &[("drop", 0)])?;
+        connection.close();
+        Ok(())
+    }
+
+    /// Connects to the primary. On a server that the audit has started, creates the database if it is missing.
+    fn connect(&self) -> Result<Connection, SetupError> {
+        let target = self.dialect.target;
+        let connect = |url| servers::connect(self.dialect, url, Role::Primary);
+
+        let connected = match connect(&target.url) {
+            Err(error)
+                if error.is_missing_database()
+                    && !target.tables.is_attached()
+                    && !target.url.database.is_empty() =>
+            {
+                let (default, quote) = if target.url.protocol == Protocol::Postgres {
+                    ("postgres", '"')
+                } else {
+                    ("", '`')
+                };
+                let url = Url {
+                    database: default.to_owned(),
+                    ..target.url.clone()
+                };
+                let create = format!(
+                    "CREATE DATABASE {quote}{}{quote}",
+                    decode(&target.url.database)
+                );
+                servers::connect(self.dialect, &url, Role::Primary).and_then(|mut connection| {
+                    connection.execute(&create)?;
+                    connection.close();
+                    connect(&target.url)
+                })
+            }
+            result => result,
+        };
+        connected.map_err(|error| self.cannot_connect(&target.url.addresses.join(","), &error))
+    }
+
+    pub(super) fn cannot_connect(&self, address: &str, error: &SqlError) -> SetupError {
+        let server = if address.is_empty() {
+            "the server"
+        } else {
+            address
+        };
+        error.in_setup(
+            self.dialect.target.url.protocol,
+            &format!("cannot open a session on {server}"),
+        )
+    }
+
+    /// Sends the seed's form of a statement, and returns it.
+    fn execute(
+        &self,
+        connection: &mut Connection,
+        name: &str,
+        key: &Json,
+        value: i64,
+    ) -> Result<String, SetupError> {
+        let dialect = self.dialect;
+        let sql = dialect.statement(
+            name,
+            &[
+                ("key", &dialect.key(key)),
+                ("value", &dialect.value(&value.into())),
+            ],
+            0,
+        );
+        self.send(connection, name, sql)
+    }
+
+    /// Sends statements for the trial row. Each has the index of its form, which wraps around.
+    fn send_all(
+        &self,
+        connection: &mut Connection,
+        statements: &[(&str, usize)],
+    ) -> Result<(), SetupError> {
+        let key = self.dialect.key(&TRIAL_KEY.into());
+        let value = self.dialect.value(&TRIAL_VALUE.into());
+        let arguments = [
+            ("key", &*key),
+            ("keys", &*key),
+            ("value", &*value),
+            ("old", &*value),
+        ];
+
+        for (name, index) in statements {
+            let forms = self.dialect.statements.forms(name);
+            self.send(
+                connection,
+                name,
+                self.dialect.fill(&forms[index % forms.len()], &arguments),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn send(
+        &self,
+        connection: &mut Connection,
+        name: &str,
+        sql: Result<String, SqlError>,
+    ) -> Result<String, SetupError> {
+        let sql = sql.map_err(|error| SetupError::Permanent(format!("sql.{name}: {error}")))?;
+        match connection.execute(&sql) {
+            Ok(_) => Ok(sql),
+            Err(error) => Err(error.in_setup(
+                self.dialect.target.url.protocol,
+                &format!("`{sql}` (sql.{name}) failed"),
+            )),
+        }
+    }
+}

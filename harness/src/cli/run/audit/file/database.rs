@@ -1,0 +1,109 @@
+//! The flags of an audit of a database that is already running.
+
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use tribunal_audit::server::{
+    NetworkKind, REPLICA_PASSWORD, URL_PASSWORD, is_url, split_password, write_subject,
+};
+
+use super::Args;
+use crate::cli::Failure;
+
+/// The default load. Without faults, only operations that overlap can find a bug.
+pub(super) const CLIENTS: usize = 8;
+pub(super) const RATE: u32 = 1_000;
+
+/// If the URL of an audit has a password, starts this program again with the password in a variable. After that, nothing
+/// that prints or stores the command line can reveal it.
+pub(crate) fn hide_passwords(arguments: &[OsString]) -> Result<(), Failure> {
+    let has_word = |word: &str| arguments.iter().any(|it| it == word);
+    // The arguments of a Maelstrom program are its own.
+    if !has_word("audit") || has_word("maelstrom") {
+        return Ok(());
+    }
+
+    let mut public = arguments.to_vec();
+    let mut passwords = Vec::new();
+    for (index, argument) in arguments.iter().enumerate().skip(1) {
+        let text = argument.to_string_lossy();
+        // Also after a misspelled flag, because the error would quote it.
+        let flag = text
+            .split_inclusive('=')
+            .next()
+            .filter(|it| it.starts_with("--"))
+            .unwrap_or_default();
+        let url = &text[flag.len()..];
+        if is_url(url)
+            && let (url, Some(password)) = split_password(url)
+        {
+            let is_replica = flag == "--replica=" || arguments[index - 1] == "--replica";
+            passwords.push((
+                if is_replica {
+                    REPLICA_PASSWORD
+                } else {
+                    URL_PASSWORD
+                },
+                password,
+            ));
+            public[index] = format!("{flag}{url}").into();
+        }
+    }
+    if passwords.is_empty() {
+        return Ok(());
+    }
+
+    let error = match std::env::current_exe() {
+        Ok(program) => Command::new(program)
+            .arg0(&public[0])
+            .args(&public[1..])
+            .envs(passwords)
+            .exec(),
+        Err(error) => error,
+    };
+    Err(Failure::unavailable(format!(
+        "cannot hide the URL's password ({error}); pass it in a variable such as PGPASSWORD"
+    )))
+}
+
+impl Args {
+    /// Writes a subject file if the subject is a URL, and returns its path.
+    pub(super) fn subject_of_url(&self) -> Result<Option<PathBuf>, Failure> {
+        match self.file.to_str().filter(|it| is_url(it)) {
+            Some(url) => write_subject(
+                url,
+                self.replica.as_deref(),
+                &self.answer.report.out.join("subjects"),
+            )
+            .map(Some),
+            None if self.replica.is_some() => Err(Failure::usage(
+                "`--replica` needs a URL as the subject; in a subject file, set client.replica",
+            )),
+            None => Ok(None),
+        }
+    }
+
+    /// Refuses the flags that need control of the servers.
+    pub(super) fn check_running_database(&self) -> Result<(), Failure> {
+        let obstacles = [
+            (
+                !self.has_default_faults && self.faults != "none",
+                "--faults",
+            ),
+            (self.schedule_from.is_some(), "--schedule-from"),
+            (self.virtual_time, "--virtual-time"),
+            (self.nodes.is_some_and(|it| it != 1), "--nodes"),
+            (self.network == Some(NetworkKind::Namespaces), "--network"),
+            (self.pcap, "--pcap"),
+        ];
+        match obstacles.iter().find(|it| it.0) {
+            Some((_, flag)) => Err(Failure::usage(format!(
+                "`{flag}` does not apply to a database that is already running; remove it, or write a subject file that \
+                 starts the database (docs/guides/databases.md)"
+            ))),
+            None => Ok(()),
+        }
+    }
+}
