@@ -7,7 +7,6 @@ set -euo pipefail
 initdb=$(command -v initdb || find /usr/lib/postgresql -name initdb | sort -V | tail -1)
 programs=$(dirname "$initdb")
 data=$PWD/data
-tables=$(tr '\n' ' ' <"${0%/*}/tables.sql")
 user=()
 if [ "$(id -u)" != 0 ]; then
     :
@@ -20,8 +19,6 @@ fi
 cd /
 if [ ! -e "$data/PG_VERSION" ]; then
     "${user[@]}" "$programs/initdb" --pgdata "$data" --username tribunal --auth trust >/dev/null
-    # Without a connection, a line is a command.
-    "${user[@]}" "$programs/postgres" --single -D "$data" postgres >/dev/null <<<"$tables"
 fi
 # A crash right after the server has created its lock file leaves it empty, and an operator has to remove it.
 grep -qs '^[0-9]' "$data/postmaster.pid" || rm -f "$data/postmaster.pid"

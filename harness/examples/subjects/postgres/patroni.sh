@@ -3,7 +3,6 @@
 # usage: patroni.sh NAME HOST SYNCHRONOUS MEMBERS CLIENTS      (ports are fixed; MEMBERS: n1=http://HOST:PORT,…)
 set -euo pipefail
 name=$1 host=$2 synchronous=$3 members=$4 clients=$5
-here=$(dirname "$(realpath "$0")")
 programs=$(dirname "$(find /usr/lib/postgresql -name initdb | sort -V | tail -1)")
 # PostgreSQL does not run as root, which is called otherwise in a user namespace.
 if [ "$(id -u)" = 0 ]; then
@@ -22,7 +21,6 @@ bootstrap:
     synchronous_mode: $synchronous
     postgresql: {use_pg_rewind: true, parameters: {max_connections: 40, shared_buffers: 16MB, wal_log_hints: "on"}}
   initdb: [{encoding: UTF8}]
-  post_bootstrap: $here/tables.sh
 postgresql:
   listen: $host:7001
   connect_address: $host:7001
