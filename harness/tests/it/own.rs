@@ -5,6 +5,7 @@ use tribunal_test_needs::needs;
 use crate::audit::says;
 use crate::audit_file::{audit, file};
 use crate::invocation::{Ended, Place};
+use crate::protocol_events::store_with;
 
 /// The example that the documentation shows.
 const LOCKS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/own/subject.toml");
@@ -186,4 +187,23 @@ fn what_is_wrong_with_them_is_said_with_its_line() {
         &wrong("\n[workload.kv]\nmix = [{ f = \"read\" }]\n"),
         &["`kv` is a built-in workload"],
     );
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn the_timeout_of_a_fault_begins_after_a_pause() {
+    for (sleep_s, code) in [(2, 0), (9, 2)] {
+        let tables = format!(
+            "[faults.slow]\nbegin = ['sleep', '{sleep_s}']\ntimeout_ms = 1000\n\
+             [[schedule]]\nfault = 'pause'\nof = 'n2'\nat = '100ms'\nfor = '2s'\n\
+             [[schedule]]\nfault = 'slow'\nof = 'n1'\nat = '200ms'\nfor = '100ms'\n"
+        );
+        let file = store_with("true", &tables);
+        audit(
+            &Place::new(),
+            &file,
+            "--time-limit 3 --rate 20 --virtual-time",
+        )
+        .with(code);
+    }
 }

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::run::system::{Kill, SystemUnderTest};
+use tribunal_engine::plan::nemesis::Fault;
+use tribunal_engine::run::system::{Kill, Pause, SystemUnderTest};
 use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers;
@@ -169,9 +170,19 @@ impl Cluster {
         }
     }
 
+    /// Returns whether a node is paused or partitioned.
+    fn has_blocked_node(&self) -> bool {
+        let mut faults = self.run_log.faults().iter().map(|it| &it.1);
+        let last_cut = faults.rfind(|it| matches!(it, Fault::Partition(_) | Fault::Heal));
+        matches!(last_cut, Some(Fault::Partition(_))) || !self.paused().is_empty()
+    }
+
     /// Polls the nodes and the helper programs, and records failures.
     pub(crate) fn poll_nodes(&mut self) {
         self.ticks += 1;
+        if !self.own_faults.orders.is_empty() && self.has_blocked_node() {
+            self.own_faults.restart_timeouts();
+        }
         self.poll_own_faults();
         if let Some(why) = self.network.take_error() {
             let why = format!("cannot apply or heal a partition: {why}");

@@ -11,7 +11,8 @@
 //! | 6.4 | | `install.sh n3 2.0` ends, and the next one starts |
 //!
 //! A program runs only while its node is healthy. If another fault has killed the node, the program waits until it is healthy again,
-//! and one that failed because of that is repeated.
+//! and one that failed because of that is repeated. A pause or a partition may block a program for minutes, so its timeout
+//! begins again after them.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -49,6 +50,12 @@ pub(crate) struct Order {
 }
 
 impl OwnFaults {
+    pub(crate) fn restart_timeouts(&mut self) {
+        for (_, began) in self.orders.iter_mut().filter_map(|it| it.running.as_mut()) {
+            *began = Instant::now();
+        }
+    }
+
     /// Starts the programs whose turn it is, and forgets those that have ended. `is_healthy` checks a node.
     ///
     /// # Errors
