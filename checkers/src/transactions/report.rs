@@ -487,6 +487,13 @@ impl<'a> Levels<'a> {
             cycles,
         } = explained;
         sentences.insert(0, format!("not {asked}: {headline} ({kind})"));
+        // The anomaly of a weaker level would hide the one that applications suffer from most.
+        if weakest.level < Level::ParallelSnapshotIsolation
+            && asked.level.implies(Level::ParallelSnapshotIsolation)
+            && let Some(lost) = lost_update(&self.store)
+        {
+            sentences.push(format!("There is also a lost update: {}.", lost.headline));
+        }
         if let Some(why) = &self.whole.incomplete {
             sentences.push(format!("Weaker levels were not decided: {why}."));
         } else {

@@ -139,3 +139,16 @@ fn many_failed_operations_are_counted_and_stay_out_of_the_headline() {
     This operation alone is a counterexample.
     ");
 }
+
+#[test]
+fn a_weaker_anomaly_does_not_hide_a_lost_update() {
+    let fractured = r#"0 txn [["w",1,1],["w",2,1]] -> [["w",1,1],["w",2,1]];
+        1 txn [["r",1,null],["r",2,null]] -> [["r",1,1],["r",2,null]]"#;
+    let lost = r#"2 txn [["r",0,null],["w",0,1]] -> [["r",0,null],["w",0,1]];
+        3 txn [["r",0,null],["w",0,2]] -> [["r",0,null],["w",0,2]]"#;
+
+    let is_added =
+        |script: &str| sentences("txn-rw-register", script).contains("also a lost update");
+    assert!(is_added(&format!("{fractured}; {lost}")));
+    assert!(!is_added(fractured) && !is_added(lost));
+}
