@@ -51,6 +51,21 @@ impl Settings {
         });
         let chosen = flag.or(of_file.transpose()?);
 
+        let needs_transactions =
+            workload.starts_with("txn-") || ["bank", "long-fork"].contains(&workload);
+        if needs_transactions
+            && self.database_protocol(workload).is_some()
+            && self
+                .tables
+                .sql
+                .get("begin")
+                .is_some_and(|it| it.all().is_empty())
+        {
+            return Err(format!(
+                "workload `{workload}` needs transactions, but sql.begin is empty; choose another, as with `-w kv`"
+            ));
+        }
+
         match self.database_protocol(workload).filter(|it| it.is_sql()) {
             None if flag.is_some() => {
                 Err("`--isolation` needs the built-in SQL client; to choose the level that is checked, use `--level`".to_owned())
@@ -82,8 +97,7 @@ impl Settings {
                 .any(|list| url.contains(list))
                 || client.replica.is_some()
         });
-        let is_sql_cluster =
-            client.protocol().is_some_and(Protocol::is_sql) && self.served.len() > 1;
+        let is_sql_cluster = client.protocol().is_some_and(Protocol::is_sql) && self.nodes > 1;
         self.tables.leader.is_some()
             || is_sql_cluster && (has_primary || self.tables.sql.contains_key("leader"))
     }

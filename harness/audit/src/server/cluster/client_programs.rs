@@ -59,9 +59,19 @@ impl Cluster {
 
     /// Describes how to start the built-in client so that it names the leader.
     pub(super) fn built_in_leader(&self) -> Result<ProgramStart, String> {
-        let (mut all, served) = (Vec::new(), &self.plan.settings.served);
-        let names: Vec<_> = served.iter().map(NodeId::to_string).collect();
-        for node in served {
+        let settings = &self.plan.settings;
+        let nodes = if settings.tables.leader.is_some() {
+            settings.served.clone()
+        } else {
+            self.database_nodes()
+        };
+        if nodes.is_empty() {
+            return Err("cannot find the primary, because client.url names no node by {host} and {port}; add a [leader] command".to_owned());
+        }
+
+        let mut all = Vec::new();
+        let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
+        for node in &nodes {
             let own = self.client_arguments(*node, &self.database_options(*node, Task::Leader))?;
             if all.is_empty() {
                 all = vec![own[0].clone(), leader::WATCH.to_owned(), names.join(",")];

@@ -13,6 +13,7 @@ use tribunal_report::progress::note;
 
 use super::Cluster;
 use crate::config::database::url::split_port;
+use crate::config::settings::variables::TemplateVars;
 use crate::config::topology::ProcessOwner;
 use crate::ending::{STARTUP_SCRIPTS, attributed_to};
 use crate::platform::process::node::HealthCheck;
@@ -93,11 +94,28 @@ fn last_error(log: &Path) -> String {
 }
 
 impl Cluster {
+    /// Returns the placeholders of a node's clients. A node without clients gets those of the first that has some.
+    fn client_vars(&self, node: NodeId) -> TemplateVars<'_> {
+        let served = &self.plan.settings.served;
+        let node = if served.contains(&node) {
+            node
+        } else {
+            served[0]
+        };
+        self.vars(Some(ProcessOwner::Client(node)))
+    }
+
+    /// Returns the nodes that the URLs name.
+    pub(super) fn database_nodes(&self) -> Vec<NodeId> {
+        let nodes = NodeId::all(self.plan.nodes);
+        nodes
+            .filter(|it| self.client_vars(*it).database_address(*it).is_some())
+            .collect()
+    }
+
     /// Returns the options for the client beside a node.
     pub(super) fn database_options(&self, node: NodeId, task: Task) -> Options {
-        let address = self
-            .vars(Some(ProcessOwner::Client(node)))
-            .database_address(node);
+        let address = self.client_vars(node).database_address(node);
         let is_logged = matches!(task, Task::Operations | Task::Create);
         Options {
             task,
@@ -118,7 +136,7 @@ impl Cluster {
         options: &Options,
     ) -> Result<Vec<String>, String> {
         let mut arguments = self
-            .vars(Some(ProcessOwner::Client(node)))
+            .client_vars(node)
             .client_arguments()
             .map_err(|(_, why)| why)?;
         if self.plan.settings.tables.client.get_ref().url.is_some() {
@@ -141,12 +159,8 @@ impl Cluster {
         node: NodeId,
         accepts: HealthCheck,
     ) -> Result<HealthCheck, String> {
-        let address = self
-            .vars(Some(ProcessOwner::Client(node)))
-            .database_address(node);
-        // The URL has the placeholders of the nodes that have clients.
-        let is_served = self.plan.settings.served.contains(&node);
-        let (Some((address, port)), true) = (address, is_served) else {
+        let address = self.client_vars(node).database_address(node);
+        let Some((address, port)) = address else {
             return Ok(accepts);
         };
 
@@ -184,7 +198,7 @@ impl Cluster {
 
         // The clients of other nodes may have other servers, which the table must reach first.
         let servers = |node| {
-            let urls = self.vars(Some(ProcessOwner::Client(node))).database_urls();
+            let urls = self.client_vars(node).database_urls();
             urls.into_iter().flatten().flat_map(|it| it.addresses)
         };
         let mut checked = BTreeSet::from_iter(servers(node));
