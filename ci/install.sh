@@ -2,7 +2,7 @@
 # Installs what tests and audits need, unless it is there already. Programs come from Debian's packages, and no service is
 # started: audits start their own servers. Tools that Debian lacks go into target/.
 # usage: ci/install.sh NAME...
-#   servers   ceph etcd galera mariadb nats ovsdb patroni postgres pysyncobj redis zookeeper
+#   servers   ceph etcd galera mariadb minio mysql nats ovsdb patroni postgres pysyncobj redis seaweedfs zookeeper
 #   tools     actionlint axe book cargo-deny chromium gdb go hosts java linters locales maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
@@ -64,6 +64,13 @@ install_linters() {
 # conda_install FOLDER PACKAGE...: conda-forge has binaries of tools that take minutes to build.
 conda_install() { micromamba create --yes --quiet --prefix "$1" --channel conda-forge "${@:2}"; }
 
+# conda_server NAME PACKAGE: a server that Debian lacks.
+conda_server() {
+    [ ! -d "$target/tools/$1/bin" ] || return 0
+    has micromamba || fail "$1 needs micromamba"
+    conda_install "$target/tools/$1" "$2"
+}
+
 # mdBook, and lychee, which checks links.
 install_book() {
     local folder=$target/tools/book
@@ -118,8 +125,10 @@ install_one() {
         ;;
     linters) install_linters ;;
     locales) [ -e /usr/share/i18n/locales/de_DE ] || apt_install locales ;;
-    mariadb) { has /usr/sbin/mariadbd && has_python_module pymysql; } || apt_install mariadb-server-core python3-pymysql ;;
+    mariadb) has /usr/sbin/mariadbd || apt_install mariadb-server-core ;;
     maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.16.0' ;;
+    minio) conda_server minio minio-server=2025.01.20.14.49.07 ;;
+    mysql) conda_server mysql mysql-server=9.6 ;;
     nats) has nats-server || apt_install nats-server ;;
     ovsdb) has /usr/sbin/ovsdb-server || apt_install openvswitch-common ;;
     patroni)
@@ -133,6 +142,10 @@ install_one() {
     tools)
         { has cc curl jq unshare && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
             apt_install curl gcc jq libc6-dev python3-pip python3-venv util-linux
+        ;;
+    seaweedfs)
+        conda_server seaweedfs-4.09 seaweedfs=4.09
+        conda_server seaweedfs-4.18 seaweedfs=4.18
         ;;
     slurm) has slurmd ip || apt_install slurmctld slurmd slurm-client iproute2 ;;
     zookeeper)

@@ -33,11 +33,13 @@ heuristics      protocols  30       that each heuristic of the linearizability c
 ceph            audits     15       the Ceph rows of docs/guides/servers.md
 etcd            audits     40       the etcd rows
 mariadb         audits     20       the MariaDB rows
+mysql           audits     10       that MySQL loses updates under REPEATABLE READ
 nats            audits     10       the NATS rows
 ovsdb           audits     15       the OVSDB rows
 postgres        audits     60       the PostgreSQL and Patroni rows
 pysyncobj       audits     15       the PySyncObj rows
 redis           audits     15       the Redis rows
+s3              audits     15       the conditional writes of MinIO and SeaweedFS
 sqlite          audits     20       the SQLite row
 zookeeper       audits     30       the ZooKeeper rows
 debugger        audits     10       gdb on replays of Go and Rust servers
@@ -124,6 +126,10 @@ run_step() {
     long-histories) MILLION=$(size 1000000 10000) ci/bench/lengths.sh ;;
     heuristics) ci/bench/ablation.py ${QUICK:+--quick} ;;
 
+    mysql | s3)
+        command -v micromamba >/dev/null || unavailable "these servers need micromamba"
+        ci/servers.sh "$TRIBUNAL" "$1"
+        ;;
     ceph | etcd | mariadb | nats | ovsdb | postgres | pysyncobj | redis | sqlite | zookeeper) ci/servers.sh "$TRIBUNAL" "$1" ;;
     debugger)
         ci/install.sh gdb go

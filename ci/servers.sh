@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 . ci/lib.sh
 tribunal=$(realpath "${1:-target/release/tribunal}")
 servers=("${@:2}")
-[ ${#servers[@]} -gt 0 ] || servers=(ceph etcd mariadb nats ovsdb postgres pysyncobj redis sqlite zookeeper)
+[ ${#servers[@]} -gt 0 ] || servers=(ceph etcd mariadb mysql nats ovsdb postgres pysyncobj redis s3 sqlite zookeeper)
 out=$(mktemp -d)
 # Runs stay after a failure: they depend on their path and environment, so the seed alone may not repeat them.
 trap '[ $? != 0 ] || rm -rf "$out"' EXIT
@@ -105,12 +105,19 @@ etcd() {
 
 mariadb() {
     ci/install.sh mariadb galera
+    audit valid mariadb --self-test
     levels valid mariadb/read-committed --consistency-models strong-read-committed
     levels invalid mariadb/repeatable-read --consistency-models snapshot-isolation
     levels valid mariadb/repeatable-read --set snapshot=ON --consistency-models strong-snapshot-isolation
     audit valid mariadb/serializable --consistency-models strict-serializable --nemesis disk --time-limit 12
     audit valid mariadb/galera --nemesis kill:all --time-limit 6 --rate 20 --seed 0
     violates set-full mariadb/galera --set flush=0 --nemesis kill:all --time-limit 6 --rate 20 --seeds 0..3
+}
+
+mysql() {
+    ci/install.sh mysql
+    # Its first start takes most of a minute in virtual time.
+    PATH=$PWD/target/tools/mysql/bin:$PATH levels invalid harness/examples/no-client/mysql.toml --level repeatable-read --real-time
 }
 
 nats() {
@@ -169,6 +176,15 @@ redis() {
     audit invalid redis/in-memory --nemesis kill --time-limit 5 --seed 0
     audit valid redis/one-primary --nemesis kill,partition,disk --time-limit 20
     audit invalid redis/one-primary --set fsync=everysec --nemesis disk --time-limit 20 --seeds 0..5
+}
+
+s3() {
+    ci/install.sh minio seaweedfs
+    local tools=$PWD/target/tools files=harness/examples/no-client
+    # Both have wrong conditional writes (docs/findings.md).
+    PATH=$tools/minio/bin:$PATH violates linearizability $files/minio.toml --seed 0 --time-limit 5
+    PATH=$tools/seaweedfs-4.09/bin:$PATH violates linearizability $files/seaweedfs.toml --seeds 0..4
+    PATH=$tools/seaweedfs-4.18/bin:$PATH audit valid $files/seaweedfs.toml --seeds 0..4
 }
 
 sqlite() {

@@ -21,6 +21,8 @@ jobs:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory '*'
       - run: rustup component add clippy
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.group == 'audits'
       - run: ci/nightly.sh ${{ matrix.group }}
       - uses: actions/upload-artifact@v7
         if: failure()

@@ -15,6 +15,8 @@ mod containers;
 mod coverage;
 mod crash_dumps;
 mod cross_replay;
+#[cfg(target_os = "linux")]
+mod databases;
 mod debug_log;
 mod doctor;
 #[cfg(target_os = "linux")]

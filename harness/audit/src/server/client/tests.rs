@@ -119,6 +119,22 @@ fn exchange(file: &str, call: &str, reply: impl AsRef<[u8]>) -> (String, String)
 const DONE: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
 
 #[test]
+fn a_result_can_come_from_a_header() {
+    let file = HTTP.replace("reply.kvs?.0.value as base64", "headers.x-version");
+    let server = Server::new("HTTP/1.1 200 OK\r\nX-Version: 7\r\nContent-Length: 0\r\n\r\n");
+    let settings = parse(&file).unwrap();
+    let variables = ["port".to_owned(), server.address];
+
+    let outcome = Client::new(&settings.tables, "kv", &variables).perform(&json!({"f": "read"}));
+    assert_eq!(outcome, json!({"type": "ok", "value": 7}));
+    assert!(
+        parse(&file.replace("x-version", "ETag"))
+            .unwrap_err()
+            .contains("`headers.etag`")
+    );
+}
+
+#[test]
 fn a_redirect_is_followed_to_a_node_if_the_request_was_not_performed() {
     let declared = HTTP.replace("[409]", "[302]");
     for (file, call, status, is_node, is_followed) in [

@@ -1,0 +1,70 @@
+//! Audits of an S3 bucket by its URL.
+
+use super::object_store::{Behaviour, ObjectStore};
+use super::servers::{audit, command, free_port};
+use crate::invocation::{Ended, Place};
+
+const LOAD: &str = "--keys 1 --ops 200 --rate 100000";
+
+#[test]
+fn a_correct_store_passes_and_keeps_only_its_own_objects() {
+    for behaviour in [Behaviour::Correct, Behaviour::FailsAfterWrites] {
+        let store = ObjectStore::start(behaviour);
+        store
+            .objects
+            .lock()
+            .unwrap()
+            .insert("tribunal_run/x".to_owned(), "mine".to_owned());
+
+        audit(
+            &Place::new(),
+            &format!(
+                "{} -w kv,register,set,unique-ids {LOAD}",
+                store.url("app:secret")
+            ),
+        )
+        .with(0);
+        assert!(store.objects.lock().unwrap().values().eq(["mine"]));
+    }
+}
+
+#[test]
+fn wrong_conditions_and_listings_are_found() {
+    for (behaviour, workload) in [
+        (Behaviour::IgnoresIfMatch, "kv"),
+        (Behaviour::IgnoresIfNoneMatch, "unique-ids"),
+        (Behaviour::SkipsKeyBetweenPages, "set"),
+    ] {
+        let store = ObjectStore::start(behaviour);
+        let arguments = format!(
+            "{} -w {workload} {LOAD} --runs 10 --expect invalid",
+            store.url("app:secret")
+        );
+        audit(&Place::new(), &arguments).with(0);
+        assert!(store.objects.lock().unwrap().is_empty());
+    }
+}
+
+#[test]
+fn keys_come_from_the_usual_file_and_mistakes_are_named() {
+    let store = ObjectStore::start(Behaviour::Correct);
+    let place = Place::with(
+        "keys",
+        "[ci]\r\naws_access_key_id = app\r\naws_secret_access_key = secret\r\n",
+    );
+    let mut with_file = command(&place, &format!("audit {} {LOAD}", store.url("")));
+    with_file
+        .env("AWS_SHARED_CREDENTIALS_FILE", "keys")
+        .env("AWS_PROFILE", "ci");
+    Ended::from(with_file.output().unwrap()).with(0);
+
+    audit(&place, &store.url("other:secret"))
+        .with(69)
+        .says("InvalidAccessKeyId); set AWS_ACCESS_KEY_ID");
+    audit(&place, &(store.url("app:secret") + "2"))
+        .with(69)
+        .says("NoSuchBucket); create it");
+    audit(&place, &format!("s3+http://127.0.0.1:{}/test", free_port()))
+        .with(69)
+        .says("Connection refused");
+}
