@@ -4,7 +4,7 @@
 # usage: ci/bench/servers.sh TRIBUNAL [SERVER…]      (default: all)
 #
 # It needs what ci/servers.sh installs, and these:
-#   Debian       galera-4 go-dqlite memcached nginx-light nodejs python3-pika rabbitmq-server serf
+#   Debian       galera-4 go-dqlite memcached nginx-light nodejs python3-pika python3-pymysql rabbitmq-server serf
 #   conda-forge  consul and dotnet-sdk 10 on PATH; mongodb 8 and 4.2 as $MONGOD_8 and $MONGOD_4
 #   PyPI         pymongo on PYTHONPATH
 # $REPLAYS is the number of replays (default 10), and $ONLY_VIRTUAL leaves out real time.
