@@ -48,6 +48,8 @@ impl Subject for Plan {
 
         let is_in_turn = self.clients() == self.threads()
             && !self.settings.has_names()
+            && !self.has_replica()
+            && !self.settings.tables.is_running_database
             && self.settings.tables.membership.is_none();
         let claim = if self.settings.tables.output.has_properties() {
             "no violation of [output]"

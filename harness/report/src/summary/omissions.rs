@@ -57,6 +57,7 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::RunningDatabase => {
             "crashes, partitions and power failures: they need a subject file that starts the database".to_owned()
         }
+        Omission::OnlyTotalChecked => "lost transfers: replicas may lag, so only the total and the signs of balances were checked".to_owned(),
         Omission::IoUringRefused => "a program asked for io_uring and ran without it: use --real-time to test that code".to_owned(),
         Omission::RdrandVisible { program } => {
             format!("{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` reports a difference")

@@ -194,12 +194,25 @@ fn replaced_statements_are_tried_and_used() {
         .with(2)
         .says("no update overlapped another operation");
 
-    let url = server.url("admin");
-    audit(
-        &Place::new(),
-        &format!("{url} --replica {url} -w queue {SHORT}"),
-    )
-    .with(2)
-    .says("no replica answered a read");
+    run("commit = 'ROLLBACK'", &format!("-w long-fork {SHORT}"))
+        .with(2)
+        .says("returned data");
+
+    // This replica is stuck at the opening balances, which is consistent, but proves nothing.
+    let stuck = format!(
+        "client.url = '{0}'\nclient.replica = '{0}'\nsql.read_balances = 'SELECT id, 100 FROM {{table}}'",
+        server.url("admin")
+    );
+    let bank = |file: &str| {
+        audit(
+            &Place::with("a.toml", file),
+            &format!("a.toml -w bank {SHORT}"),
+        )
+    };
+    bank(&stuck).with(2).says("no replica returned new data");
+    bank(&stuck.replace("100 FROM", "val FROM"))
+        .with(0)
+        .says("only the total");
+    bank(&stuck.replace("100 FROM", "99 FROM")).with(1);
     assert_eq!(server.tables(), [""; 0]);
 }

@@ -78,7 +78,7 @@ impl WrongResult<'_> {
 }
 
 /// Returns whether a result has something that the server had stored.
-fn shows_data(function: &str, result: &Value) -> bool {
+pub(crate) fn shows_data(function: &str, result: &Value) -> bool {
     match (result, result.as_items()) {
         (_, Some(steps)) if function == "txn" => steps.iter().any(
             |step| matches!(step.as_items(), Some([kind, _, read]) if kind.as_name() == Some("r") && shows_data("read", read)),

@@ -1,11 +1,14 @@
 //! The evidence that only a run against a database has.
 
+use std::collections::BTreeSet;
+
 use tribunal_checkers::transactions::strongest_levels;
-use tribunal_engine::judge::evidence::{Evidence, IsolationLevels};
-use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Omission};
+use tribunal_engine::judge::obligation::{Counts, Obligation};
 use tribunal_histories::{History, Outcome};
 
 use super::programs::request;
+use crate::server::client::results::shows_data;
 use crate::server::codec::is_read_only;
 use crate::server::plan::Plan;
 
@@ -19,17 +22,9 @@ pub(super) fn add_evidence(
         return;
     }
 
-    let mut last_return = None;
-    for operation in history.operations().filter(|it| it.outcome == Outcome::Ok) {
-        let function = history.function(operation.function);
-        let input = history.value(operation.input);
-        if plan.reads_replica(function, &input) {
-            evidence.counts.add(Obligation::ReplicaRead, 1);
-        }
-        if last_return > Some(operation.invoked) && !is_read_only(function, &input) {
-            evidence.counts.add(Obligation::Concurrency, 1);
-        }
-        last_return = last_return.max(history.pair(operation.invoked));
+    count_operations(plan, history, &mut evidence.counts);
+    if plan.lagging_bank().is_some() {
+        evidence.omit(Omission::OnlyTotalChecked);
     }
 
     evidence.isolation = strongest_levels(history, plan.workload.model, stop).map(|satisfied| {
@@ -39,4 +34,32 @@ pub(super) fn add_evidence(
             satisfied,
         })
     });
+}
+
+fn count_operations(plan: &Plan, history: &History, counts: &mut Counts) {
+    let mut last_return = None;
+    let mut replica_results = BTreeSet::new();
+    for operation in history.operations().filter(|it| it.outcome == Outcome::Ok) {
+        let function = history.function(operation.function);
+        let input = history.value(operation.input);
+        let only_reads = is_read_only(function, &input);
+        if !only_reads && last_return > Some(operation.invoked) {
+            counts.add(Obligation::Concurrency, 1);
+        }
+        last_return = last_return.max(history.pair(operation.invoked));
+
+        let has_data = (only_reads || function == "dequeue")
+            && shows_data(function, &history.value(operation.output));
+        if has_data {
+            counts.add(plan.data_read(), 1);
+        }
+
+        // A replica that has stopped replicating still answers.
+        let is_new = has_data
+            && plan.reads_replica(function, &input)
+            && replica_results.insert(operation.output);
+        if is_new && operation.invoked > history.len() / 2 {
+            counts.add(Obligation::ReplicaRead, 1);
+        }
+    }
 }

@@ -30,6 +30,7 @@ pub(super) fn request(plan: &Plan) -> CheckRequest {
     CheckRequest {
         isolation: plan.isolation.clone(),
         limits: plan.limits,
+        initial: plan.lagging_bank(),
         ..CheckRequest::new(plan.workload.model)
     }
 }

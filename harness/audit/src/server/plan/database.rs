@@ -1,6 +1,7 @@
 //! The parts of a plan that apply if the built-in client talks to a database.
 
 use tribunal_engine::judge::obligation::{Need, Obligation};
+use tribunal_engine::plan::workload::{ACCOUNTS, OPENING_BALANCE};
 use tribunal_histories::Value;
 
 use super::Plan;
@@ -12,13 +13,28 @@ impl Plan {
         self.settings.database_protocol(self.workload.name)
     }
 
-    fn has_replica(&self) -> bool {
+    pub(crate) fn has_replica(&self) -> bool {
         self.settings.tables.client.get_ref().replica.is_some()
     }
 
     /// Returns whether an operation goes to a replica. A `final-read` does not, because lag would look like lost data.
     pub(crate) fn reads_replica(&self, function: &str, value: &Value) -> bool {
         self.has_replica() && function != "final-read" && is_read_only(function, value)
+    }
+
+    /// Returns the initial value of a bank whose reads go to replicas. Given only its total, the checker allows old reads.
+    pub(crate) fn lagging_bank(&self) -> Option<Value> {
+        let total = OPENING_BALANCE * ACCOUNTS.len() as i64;
+        let lags = self.has_replica()
+            && self.workload.name == "bank"
+            && self.database_protocol().is_some();
+        lags.then(|| Value::map([(Value::text("total"), Value::Int(total))]))
+    }
+
+    pub(crate) fn data_read(&self) -> Obligation {
+        Obligation::DataRead {
+            workload: self.workload.name.to_owned(),
+        }
     }
 
     pub(super) fn database_obligations(&self) -> Vec<(Obligation, Need)> {
@@ -33,6 +49,9 @@ impl Plan {
             Need::Reported
         };
         let mut all = vec![(Obligation::Concurrency, need)];
+        if self.workload.name != "unique-ids" {
+            all.push((self.data_read(), Need::Required));
+        }
         if self.has_replica() {
             all.push((Obligation::ReplicaRead, Need::Required));
         }

@@ -59,6 +59,8 @@ pub enum Omission {
     RdrandVisible { program: String },
     /// The database was already running, so no fault could be injected.
     RunningDatabase,
+    /// Balances were read from replicas, which may lag, so only their total and their signs were checked.
+    OnlyTotalChecked,
     /// An option does not apply to this test.
     OptionUnused { option: String, why: String },
 
@@ -209,6 +211,7 @@ impl Omission {
             | Self::RealTime { .. }
             | Self::Loopback
             | Self::RunningDatabase
+            | Self::OnlyTotalChecked
             | Self::IoUringRefused
             | Self::RdrandVisible { .. }
             | Self::OptionUnused { .. }

@@ -57,7 +57,9 @@ pub enum Obligation {
     LargeValue,
     /// An update began during another operation, and both succeeded.
     Concurrency,
-    /// A replica answered a read.
+    /// A read or a dequeue returned something that had been written.
+    DataRead { workload: String },
+    /// A replica returned new data in the second half of a run.
     ReplicaRead,
     /// A model or a checker reached a verdict.
     Checker { name: String },
@@ -166,6 +168,7 @@ impl Obligation {
             | Self::Operation { .. }
             | Self::LargeValue
             | Self::Concurrency
+            | Self::DataRead { .. }
             | Self::ReplicaRead
             | Self::AssertionsRead
             | Self::Assertion { .. }

@@ -117,8 +117,11 @@ impl Unmet {
             }
             Obligation::Operation { .. } => format!("no {names} succeeded"),
             Obligation::Concurrency => "no update overlapped another operation: raise --clients and --rate".to_owned(),
+            Obligation::DataRead { workload } => {
+                format!("no read of workload {workload} returned data: check that writes take effect")
+            }
             Obligation::ReplicaRead => {
-                "no replica answered a read: use a workload with reads, and check the errors in its history".to_owned()
+                "no replica returned new data in the second half of a run: if it only lags, lower --rate and raise --time-limit".to_owned()
             }
             Obligation::LargeValue => {
                 "no large value was read back: only a search writes them, so run a longer one, or lower `value_bytes_max`".to_owned()
