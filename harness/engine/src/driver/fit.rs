@@ -18,6 +18,8 @@ pub struct SubjectFile {
     pub has_nodes_flag: bool,
     /// True if the audit has fallen back to real time.
     pub lacks_virtual_time: bool,
+    /// The flags that decide what a database is asked for, each with its value if this command has it.
+    pub database_flags: Vec<(&'static str, Option<String>)>,
 }
 
 /// A requirement of an entry that the test does not meet.
@@ -71,7 +73,7 @@ pub(super) fn fit(
     let mut fit = Fit {
         plan,
         script: entry.script.clone(),
-        caveat: None,
+        caveat: file.and_then(|it| other_flag(entry, it)),
     };
     let Some(script) = &entry.script else {
         if let Some(faults) = entry.faults.as_ref().filter(|it| !it.0.is_empty())
@@ -94,9 +96,21 @@ pub(super) fn fit(
     }
 
     if let Some(now) = description.setup {
-        (fit.script, fit.caveat) = adapted(entry, script, &now, file)?;
+        let (script, caveat) = adapted(entry, script, &now, file)?;
+        fit.script = script;
+        fit.caveat = caveat.or(fit.caveat);
     }
     Ok(fit)
+}
+
+/// Returns a flag for the database that the entry was found with, if this command lacks it or has another value.
+fn other_flag(entry: &Regression, file: &SubjectFile) -> Option<Obstacle> {
+    file.database_flags.iter().find_map(|(flag, value)| {
+        let (_, rest) = entry.command.split_once(&format!(" --{flag} "))?;
+        let recorded = rest.split(" --").next()?;
+        let is_same = value.as_deref() == Some(recorded.trim_matches('\''));
+        (!is_same).then(|| Obstacle::NotSelected(format!("--{flag} {recorded}")))
+    })
 }
 
 /// Returns the index of the subject with the entry's setup, or else with its workload.

@@ -76,6 +76,15 @@ fn postgres_is_serializable_but_repeatable_read_has_write_skew() {
     );
     assert!(place.file("index.html").contains("/* T2 */ COMMIT;"));
 
+    // At another level, a pass says nothing about the failure.
+    place.run("keep").with(0);
+    audit(
+        &place,
+        &format!("{} --runs 0 {SHORT}", with_password(&server, "app")),
+    )
+    .with(2)
+    .says("--level repeatable-read");
+
     place.write("output", ended.out + &ended.err);
     let found = Command::new("grep")
         .args(["-rlF", PASSWORD])

@@ -90,7 +90,7 @@ impl Args {
 
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
         let plans = self.plans(&audit, &clock, Path::new(""))?;
-        regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock));
+        regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock, resolved));
         let directory = first.as_ref().map(|first| first.directory.clone());
         if self.self_test {
             // The first run has only chosen the kind of time.
@@ -149,14 +149,21 @@ impl Args {
     }
 
     /// Returns what kept failures need to know about this audit.
-    fn subject_file(&self, plan: &Plan, clock: &Clock) -> SubjectFile {
+    fn subject_file(&self, plan: &Plan, clock: &Clock, resolved: &Resolved) -> SubjectFile {
         let mut layout = plan.settings.layout();
         let threads = plan.describe().setup.map_or(0, |it| it.threads);
         layout.commands = threads.saturating_sub(plan.options.concurrency);
         if plan.settings.load_without_clients(plan.workload).is_some() {
             layout.served.clear();
         }
+
+        let mut flags = vec!["isolation", "replica"];
+        if plan.settings.has_open_isolation(plan.workload.name) {
+            flags.push("level");
+        }
+        let with_value = |flag| (flag, resolved.flags.get(flag).map(|it| it.value.clone()));
         SubjectFile {
+            database_flags: flags.into_iter().map(with_value).collect(),
             workloads: plan.settings.workload_names(),
             layout,
             has_nodes_flag: self.nodes.is_some(),
