@@ -132,6 +132,14 @@ fn postgres_logins_work_or_give_one_clear_error() {
     let verified = server.url("secure") + "?sslmode=verify-full";
     audit(&place, &verified).with(69).says("certificate");
 
+    place.write("empty.pem", "");
+    audit(
+        &place,
+        &(server.url("secure") + "?sslmode=require&sslrootcert=empty.pem"),
+    )
+    .with(69)
+    .says("certificate");
+
     // No server listens on that address.
     let mut trusting = command(
         &place,

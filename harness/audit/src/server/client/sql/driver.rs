@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use sqlx::mysql::MySqlConnectOptions;
-use sqlx::postgres::PgConnectOptions;
+use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{
     AssertSqlSafe, ColumnIndex, ConnectOptions, Connection as _, Decode, MySqlConnection,
     PgConnection, Row,
@@ -79,6 +79,11 @@ impl Connection {
             query,
             ..
         } = url;
+        // Unlike psql and mysql, the driver would ignore a CA unless the mode asks for it.
+        let has_ca = url
+            .parameters()
+            .any(|it| ["sslrootcert", "ssl-ca"].contains(&it.0));
+
         let driver = if url.protocol == Protocol::Postgres {
             // The driver looks into ~/.pgpass while it parses the URL, so the user must be in it.
             let user = if user.is_empty() {
@@ -91,6 +96,17 @@ impl Connection {
             if let Some(password) = &url.password {
                 options = options.password(password);
             }
+            let has_ca_variable = std::env::var_os("PGSSLROOTCERT").is_some();
+            options = match options.get_ssl_mode() {
+                PgSslMode::Allow | PgSslMode::Prefer if has_ca => {
+                    options.ssl_mode(PgSslMode::VerifyCa)
+                }
+                PgSslMode::Require if has_ca || has_ca_variable => {
+                    options.ssl_mode(PgSslMode::VerifyCa)
+                }
+                _ => options,
+            };
+
             // Connection poolers refuse startup parameters that they do not know.
             let options = options.extra_float_digits(None).disable_statement_logging();
             Driver::Postgres(block_on(timeout, options.connect())?)
@@ -103,6 +119,15 @@ impl Connection {
             if let Some(password) = url.password.as_ref().filter(|it| !it.is_empty()) {
                 options = options.password(password);
             }
+            if has_ca
+                && matches!(
+                    options.get_ssl_mode(),
+                    MySqlSslMode::Preferred | MySqlSslMode::Required
+                )
+            {
+                options = options.ssl_mode(MySqlSslMode::VerifyCa);
+            }
+
             // The session keeps the server's defaults, as that of a maintainer who repeats the statements does.
             let options = options
                 .pipes_as_concat(false)
