@@ -60,13 +60,6 @@ pub(super) struct Connection {
     pub(super) timeout: Option<Duration>,
 }
 
-/// The result of a statement that returns no rows.
-pub(super) struct Executed {
-    /// The number of rows that it has matched.
-    pub(super) rows: u64,
-    pub(super) has_warning: bool,
-}
-
 impl Connection {
     pub(super) fn open(
         url: &Url,
@@ -145,17 +138,31 @@ impl Connection {
         })
     }
 
-    pub(super) fn execute(&mut self, sql: &str) -> Result<Executed, SqlError> {
+    /// Returns the number of rows that a statement has matched.
+    pub(super) fn execute(&mut self, sql: &str) -> Result<u64, SqlError> {
         let statement = sqlx::raw_sql(AssertSqlSafe(sql));
-        HAS_WARNING.set(false);
         let rows = match &mut self.driver {
             Driver::Postgres(it) => block_on(self.timeout, statement.execute(it))?.rows_affected(),
             Driver::MySql(it) => block_on(self.timeout, statement.execute(it))?.rows_affected(),
         };
-        Ok(Executed {
-            rows,
-            has_warning: HAS_WARNING.get(),
-        })
+        Ok(rows)
+    }
+
+    /// Executes a statement that commits. PostgreSQL only warns if it stops waiting for a synchronous standby, although a
+    /// failover may then lose the commit. So a warning counts as no answer.
+    pub(super) fn commit(&mut self, sql: &str) -> Result<u64, SqlError> {
+        let result = match self.driver {
+            Driver::Postgres(_) => {
+                tracing::dispatcher::with_default(&WARNINGS, || self.execute(sql))
+            }
+            Driver::MySql(_) => self.execute(sql),
+        };
+        if HAS_WARNING.take() && result.is_ok() {
+            return Err(SqlError::Connection(
+                "the commit succeeded with a warning, so it may not be replicated".to_owned(),
+            ));
+        }
+        result
     }
 
     pub(super) fn query(&mut self, sql: &str) -> Result<Rows, SqlError> {
@@ -180,7 +187,6 @@ fn block_on<T>(
     timeout: Option<Duration>,
     future: impl Future<Output = sqlx::Result<T>>,
 ) -> Result<T, SqlError> {
-    let _guard = tracing::dispatcher::set_default(&WARNINGS);
     let Some(timeout) = timeout else {
         return Ok(RUNTIME.block_on(future)?);
     };

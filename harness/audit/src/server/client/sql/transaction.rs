@@ -9,7 +9,7 @@ use crate::statement_log::StatementLog;
 const LOGGED_ROWS: usize = 8;
 
 /// The effect that a transaction may have had so far.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Progress {
     /// None: the server rolls it back when its connection ends.
     Uncommitted,
@@ -58,31 +58,24 @@ impl Transaction<'_> {
         arguments: Arguments<'_>,
     ) -> Result<u64, SqlError> {
         let sql = self.prepare(name, arguments)?;
-        let commits = name == "commit" || !self.dialect.has("begin");
-        let before = self.progress;
-        if commits && before == Progress::Uncommitted {
-            self.progress = Progress::Committing;
-        }
-
-        let executed = self.connection.execute(&sql)?;
-        // PostgreSQL only warns if it stops waiting for a synchronous standby, although a failover may lose the commit.
-        if commits && executed.has_warning {
-            return Err(SqlError::Connection(
-                "the commit succeeded with a warning, so it may not be replicated".to_owned(),
-            ));
-        }
-        if commits {
-            self.progress = if executed.rows > 0 || name == "commit" {
+        let rows = if name == "commit" || !self.dialect.has("begin") {
+            let before = self.progress;
+            self.progress = before.max(Progress::Committing);
+            let rows = self.connection.commit(&sql)?;
+            self.progress = if rows > 0 || name == "commit" {
                 Progress::Committed
             } else {
                 before
             };
-        }
+            rows
+        } else {
+            self.connection.execute(&sql)?
+        };
 
-        if executed.rows == 0 && !arguments.is_empty() {
+        if rows == 0 && !arguments.is_empty() {
             self.log.remark("no rows");
         }
-        Ok(executed.rows)
+        Ok(rows)
     }
 
     pub(super) fn query(&mut self, name: &str, arguments: Arguments<'_>) -> Result<Rows, SqlError> {
