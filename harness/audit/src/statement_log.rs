@@ -7,7 +7,8 @@
 //! ```
 //!
 //! `3@1200` is the operation that client 3 was given at 1,200 ns, and `--` begins a remark on its last statement. A
-//! statement is logged before it is sent, so the file also has those of a client that was killed.
+//! statement is logged before it is sent, so the file also has those of a client that was killed. The next line
+//! of the same operation shows that the statement has returned.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -80,7 +81,13 @@ impl StatementLog {
         }
     }
 
-    pub(crate) fn flush(&mut self) {
+    /// Ends an operation with an empty remark.
+    pub(crate) fn end(&mut self) {
+        self.remark("");
+        self.flush();
+    }
+
+    fn flush(&mut self) {
         if let Some(file) = &mut self.file {
             // Without these lines, a report only lacks some SQL.
             let _ = file.write_all(self.pending.as_bytes());
@@ -133,21 +140,44 @@ fn select(log: &str, operations: &[(u32, u64)]) -> Vec<SqlStatement> {
         numbers.extend(last.map(|(_, id)| (*id, Some(number))));
     }
 
+    interleave(lines().filter_map(|(id, text)| Some((*numbers.get(id)?, text))))
+}
+
+/// Turns lines into statements. It marks those that overlap a commit, because the server may have reordered the two.
+fn interleave<'a>(lines: impl Iterator<Item = (Option<usize>, &'a str)>) -> Vec<SqlStatement> {
     let mut statements: Vec<SqlStatement> = Vec::new();
-    for (transaction, text) in lines().filter_map(|(id, text)| Some((*numbers.get(id)?, text))) {
-        let Some(remark) = text.strip_prefix("-- ") else {
-            statements.push(SqlStatement {
-                transaction,
-                sql: text.to_owned(),
-                remarks: Vec::new(),
-            });
+    // The index of each transaction's unanswered statement.
+    let mut in_flight = BTreeMap::new();
+    for (transaction, text) in lines {
+        in_flight.remove(&transaction);
+        if let Some(remark) = text.strip_prefix("-- ") {
+            if !remark.is_empty()
+                && let Some(last) = statements
+                    .iter_mut()
+                    .rfind(|it| it.transaction == transaction)
+            {
+                last.remarks.push(remark.to_owned());
+            }
             continue;
-        };
-        if let Some(last) = statements
-            .iter_mut()
-            .rfind(|it| it.transaction == transaction)
-        {
-            last.remarks.push(remark.to_owned());
+        }
+
+        let new = statements.len();
+        statements.push(SqlStatement {
+            transaction,
+            sql: text.to_owned(),
+            remarks: Vec::new(),
+        });
+        for (commit, other) in in_flight.values().flat_map(|&old| [(old, new), (new, old)]) {
+            if statements[commit].sql.eq_ignore_ascii_case("COMMIT")
+                && let Some(number) = statements[commit].transaction
+            {
+                statements[other]
+                    .remarks
+                    .push(format!("overlaps T{number}'s COMMIT"));
+            }
+        }
+        if transaction.is_some() {
+            in_flight.insert(transaction, new);
         }
     }
     statements
@@ -168,7 +198,7 @@ mod tests {
             [
                 "None CREATE []",
                 r#"Some(2) SELECT ["1,2"]"#,
-                "Some(1) UPDATE []",
+                r#"Some(1) UPDATE ["overlaps T2's COMMIT"]"#,
                 "Some(2) COMMIT []"
             ]
         );

@@ -128,7 +128,7 @@ impl Database for SqlClient<'_> {
         {
             self.connections[role as usize] = Some(connection);
         }
-        self.log.flush();
+        self.log.end();
         result.map_err(|error| self.classify(&error, progress))
     }
 
