@@ -215,6 +215,14 @@ fn replaced_statements_are_tried_and_used() {
         .with(2)
         .says("returned data");
 
+    let hanging = format!(
+        "client = {{ url = '{}', timeout_ms = 200 }}\nsql.begin = 'BEGIN; SELECT pg_sleep(0.3)'",
+        server.url("admin")
+    );
+    audit(&Place::with("a.toml", hanging), "a.toml -w set --ops 4")
+        .with(2)
+        .says("no operation succeeded in the last");
+
     // This replica is stuck at the opening balances, which is consistent, but proves nothing.
     let stuck = format!(
         "client.url = '{0}'\nclient.replica = '{0}'\nsql.read_balances = 'SELECT id, 100 FROM {{table}}'",

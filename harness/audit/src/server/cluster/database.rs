@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::plan::generator::Call;
-use tribunal_histories::NodeId;
+use tribunal_histories::{Kind, NodeId, Value};
 use tribunal_report::progress::note;
 
 use super::Cluster;
@@ -227,6 +227,26 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+
+    /// Ends a run whose database has stopped working, once its time is over. The final reads could take minutes.
+    pub(super) fn check_outage(&mut self, error: &Value) {
+        if !self.plan.settings.tables.is_running_database || !self.recovery.lock().has_begun() {
+            return;
+        }
+
+        let last_success = self.run_log.events().iter().rfind(|it| it.kind == Kind::Ok);
+        let since =
+            Duration::from_nanos(last_success.and_then(|it| it.time_ns).unwrap_or_default());
+        let outage = self.start.elapsed().saturating_sub(since);
+        if outage >= 2 * Duration::from_micros(self.plan.settings.timeout_us()) {
+            let error = error.as_name().unwrap_or_default();
+            let why = format!(
+                "no operation succeeded in the last {} s ({error}); check the database",
+                outage.as_secs()
+            );
+            self.failure.get_or_insert_with(|| failed(why));
+        }
     }
 
     /// Returns the line that sends an operation to a client. That of a database has some more fields.

@@ -293,6 +293,9 @@ impl Cluster {
             self.recovery.lock().note_served(node, kind);
         }
         self.clients[thread].has_failed = kind != Kind::Ok;
+        if kind != Kind::Ok {
+            self.check_outage(&value);
+        }
         self.note_outcome(node, kind);
         self.note_service(node, kind);
         Completion {
