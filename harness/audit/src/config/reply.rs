@@ -8,6 +8,9 @@ use serde_json::Value as Json;
 
 use crate::output::shown;
 
+/// The beginning of the error for a path that selects nothing. Histories store it.
+pub(crate) const MISSING_PART: &str = "the reply has no";
+
 const HEADERS: &str = "headers";
 
 pub(crate) enum Reply {
@@ -87,7 +90,7 @@ fn follow(steps: &[&str], part: &Json, reply: &Json) -> Result<Json, String> {
         None => {
             let reply = shown(&reply.to_string());
             Err(format!(
-                "the reply has no `{name}` (write `{name}?` if it may be missing): {reply}"
+                "{MISSING_PART} `{name}` (write `{name}?` if it may be missing): {reply}"
             ))
         }
     }

@@ -142,6 +142,17 @@ fn a_result_of_the_wrong_shape_is_the_servers_fault_once_it_has_returned_data() 
 
 #[needs(cc, ptrace)]
 #[test]
+fn a_path_that_never_selects_anything_is_not_a_hang() {
+    let file = format!("{REGISTER}operation.read.result = 'headers.typo'");
+    audits(
+        &program("register.toml", &file),
+        &format!("register.toml {SHORT}"),
+        "2 => no read has returned data",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn a_rate_may_be_a_fraction() {
     let place = program("register.toml", REGISTER);
     place.write("tribunal.toml", "profile.default.rate = 0.5");

@@ -8,15 +8,17 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::SystemUnderTest;
-use tribunal_histories::{NodeId, Value};
+use tribunal_histories::{Kind, NodeId, Value};
 use tribunal_virtual_time::threads;
 
 use super::Cluster;
 use crate::config::claims::{CORRUPTION, claimed_name};
+use crate::config::reply::MISSING_PART;
 use crate::output::shown;
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
-use crate::server::codec::{CRASH, usual_name};
+use crate::server::client::results::shows_data;
+use crate::server::codec::{CRASH, is_read_only, usual_name};
 use crate::server::failure::failed;
 use crate::server::hang::Hang;
 use crate::server::recovery::{GRACE_US, Patience, Problem};
@@ -153,6 +155,16 @@ impl Cluster {
             self.failure.get_or_insert_with(|| failed(why));
             return;
         }
+        if !hung.is_empty()
+            && let Some(error) = error.as_ref().filter(|it| self.may_be_wrong_path(it))
+        {
+            let why = format!(
+                "no read has returned data, so check `result` in the subject file: {}",
+                error_text(error)
+            );
+            self.failure.get_or_insert_with(|| failed(why));
+            return;
+        }
         if !hung.is_empty() && self.can_prove_hang() {
             // A minority hangs only by timeouts.
             let is_total = self.client_nodes().len() == hung.len();
@@ -168,6 +180,21 @@ impl Cluster {
         if self.hang.is_none() {
             self.failure = self.failure.take().or(unhealthy);
         }
+    }
+
+    /// Returns whether an error comes from a path into the reply that has never selected any data.
+    fn may_be_wrong_path(&self, error: &Value) -> bool {
+        let mut successes = self
+            .run_log
+            .events()
+            .iter()
+            .filter(|it| it.kind == Kind::Ok);
+        error
+            .as_name()
+            .is_some_and(|it| it.starts_with(MISSING_PART))
+            && !successes.any(|it| {
+                is_read_only(&it.function, &it.value) && shows_data(&it.function, &it.value)
+            })
     }
 
     /// Returns a final operation for which the built-in client has no table, so that no node was asked.
