@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_report::exit::Failure;
 
-use super::url::Url;
+use super::url::{Protocol, Url};
 
 /// The variables that carry the passwords from the URLs on the command line to the clients. They do not begin with
 /// `TRIBUNAL_`, because runs record such variables.
@@ -27,6 +27,12 @@ pub(crate) fn check_public(url: &Url) -> Result<(), String> {
 /// Writes the subject file into a folder, and returns its path.
 pub fn write_subject(url: &str, replica: Option<&str>, folder: &Path) -> Result<PathBuf, Failure> {
     let protocol = Url::parse(url).map_err(Failure::usage)?.protocol;
+    if replica.is_some_and(|it| Protocol::of(it) != Ok(protocol)) {
+        return Err(Failure::usage(
+            "`--replica` must be a URL with the same protocol as that of the database",
+        ));
+    }
+
     let mut text = format!("name = \"{}\"\n\n[client]\n", protocol.name());
     for (key, url) in [("url", url)]
         .into_iter()

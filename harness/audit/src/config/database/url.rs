@@ -4,6 +4,7 @@
 //! malformed one may have its password anywhere.
 
 use percent_encoding::percent_decode_str;
+use regex_lite::Regex;
 
 const SCHEMES: [(&str, Protocol); 6] = [
     ("postgres", Protocol::Postgres),
@@ -241,6 +242,13 @@ pub fn split_password(url: &str) -> (String, Option<String>) {
     (public, password)
 }
 
+/// Hides the passwords of the URLs in a message that quotes a file.
+pub(crate) fn hide_passwords(message: &str) -> String {
+    let password =
+        Regex::new(r"(://[^:/@\s]*:)\S*(@)|([?&]password=)[^&\s]*").expect("it is valid");
+    password.replace_all(message, "$1$3***$2").into_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -271,6 +279,14 @@ mod tests {
                 (public.to_owned(), password.map(str::to_owned))
             );
         }
+    }
+
+    #[test]
+    fn messages_lose_their_passwords() {
+        assert_eq!(
+            hide_passwords("a://u:p@q@h b://h:1?password=p&c"),
+            "a://u:***@h b://h:1?password=***&c"
+        );
     }
 
     #[test]

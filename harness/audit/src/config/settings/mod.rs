@@ -25,6 +25,7 @@ use self::hints::syntax_hint;
 use self::layout::Choices;
 use self::variables::TemplateVars;
 use super::compose::{self, is_compose};
+use super::database::url::hide_passwords;
 use super::error::{ConfigError, Source, Text, wrong};
 use super::events::EventSettings;
 use super::group::Group;
@@ -131,6 +132,7 @@ impl Settings {
                 return source.located(path, (place.unwrap_or(0), why));
             }
             let hint = place.and_then(|place| syntax_hint(&source.text, place));
+            let error = hide_passwords(&error.to_string());
             format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
         })?;
         if composed.is_none() {

@@ -94,9 +94,9 @@ impl Connections {
             host.try_into().map_err(io::Error::other)?,
         );
         let mut session = session.map_err(io::Error::other)?;
-        session
-            .complete_io(&mut socket)
-            .map_err(|error| io::Error::other(format!("TLS: {error}")))?;
+        session.complete_io(&mut socket).map_err(|error| {
+            io::Error::other(format!("TLS: {error} (a private CA needs SSL_CERT_FILE)"))
+        })?;
         Ok(Box::new(StreamOwned::new(session, socket)))
     }
 

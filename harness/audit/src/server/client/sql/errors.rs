@@ -25,6 +25,7 @@ const ROLLED_BACK: [&str; 7] = [
 const BAD_LOGIN: [&str; 4] = ["28000", "28P01", "1045", "1698"];
 const NO_DATABASE: [&str; 2] = ["3D000", "1049"];
 const NO_PRIVILEGE: [&str; 6] = ["42501", "3F000", "1044", "1130", "1142", "1227"];
+const READ_ONLY: [&str; 2] = ["25006", "1290"];
 const NO_TABLE: [&str; 2] = ["42P01", "1146"];
 
 /// The classes of SQLSTATE for statements that can never work: unsupported features, bad data, and bad syntax.
@@ -79,6 +80,11 @@ impl SqlError {
                 "replace the statement in the [sql] table of a subject file"
             }
             Self::Settings(_) => "check the URL and its parameters",
+            _ if self.is_in(&READ_ONLY) => {
+                return SetupError::Transient(format!(
+                    "the server is read-only, so give the URL of its primary: {self}"
+                ));
+            }
             Self::Connection(_) => {
                 return SetupError::Transient(format!(
                     "{what}: {self}; check the address, and that the server is running"

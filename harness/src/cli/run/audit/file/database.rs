@@ -8,6 +8,7 @@ use std::process::Command;
 use tribunal_audit::server::{
     NetworkKind, REPLICA_PASSWORD, URL_PASSWORD, is_url, split_password, write_subject,
 };
+use tribunal_report::progress::note;
 
 use super::Args;
 use crate::cli::Failure;
@@ -20,8 +21,12 @@ pub(super) const RATE: u32 = 1_000;
 /// that prints or stores the command line can reveal it.
 pub(crate) fn hide_passwords(arguments: &[OsString]) -> Result<(), Failure> {
     let has_word = |word: &str| arguments.iter().any(|it| it == word);
+    let begins_with_url = arguments
+        .iter()
+        .take(3)
+        .any(|it| is_url(&it.to_string_lossy()));
     // The arguments of a Maelstrom program are its own.
-    if !has_word("audit") || has_word("maelstrom") {
+    if !(has_word("audit") || begins_with_url) || has_word("maelstrom") {
         return Ok(());
     }
 
@@ -53,6 +58,12 @@ pub(crate) fn hide_passwords(arguments: &[OsString]) -> Result<(), Failure> {
     }
     if passwords.is_empty() {
         return Ok(());
+    }
+
+    if has_word("campaign") {
+        note(
+            "note: a campaign does not store the URL's password; give it to the shards in a variable such as PGPASSWORD",
+        );
     }
 
     let error = match std::env::current_exe() {
