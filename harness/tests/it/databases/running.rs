@@ -223,6 +223,10 @@ fn replaced_statements_are_tried_and_used() {
         .with(2)
         .says("no operation succeeded in the last");
 
+    // Some commits succeed with a warning, which makes their outcome unknown.
+    let warning = "commit = 'DO $$ BEGIN IF random() < 0.2 THEN RAISE WARNING division_by_zero; END IF; END $$; COMMIT'";
+    run(warning, &format!("-w queue {SHORT}")).with(0);
+
     // This replica is stuck at the opening balances, which is consistent, but proves nothing.
     let stuck = format!(
         "client.url = '{0}'\nclient.replica = '{0}'\nsql.read_balances = 'SELECT id, 100 FROM {{table}}'",

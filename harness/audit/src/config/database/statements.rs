@@ -71,10 +71,9 @@ impl Statements {
 /// Returns whether the client fills in a placeholder of a statement. The others are those of the subject file.
 pub(crate) fn is_of_statement(statement: &str, placeholder: &str) -> bool {
     let arguments: &[&str] = match statement {
-        "read" => &["key"],
+        "read" | "delete" => &["key"],
         "insert" | "write" | "append" | "transfer" => &["key", "value"],
         "cas" => &["key", "old", "value"],
-        "delete" => &["keys"],
         _ => &[],
     };
     arguments.contains(&placeholder)

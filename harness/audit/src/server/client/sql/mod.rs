@@ -34,6 +34,8 @@ pub(super) struct SqlClient<'a> {
     /// The idle connection for each [`Role`].
     connections: [Option<Connection>; 2],
     log: StatementLog,
+    /// The result of the last dequeue. Only the next one deletes it, so that a broken `COMMIT` loses no element.
+    delivered: Json,
 }
 
 impl<'a> SqlClient<'a> {
@@ -42,6 +44,7 @@ impl<'a> SqlClient<'a> {
         Ok(Self {
             dialect: Dialect::new(target),
             connections: [None, None],
+            delivered: Json::Null,
             log: log.map_err(|error| format!("cannot open the statement log: {error}"))?,
         })
     }
@@ -119,7 +122,17 @@ impl Database for SqlClient<'_> {
             progress: Progress::Uncommitted,
         };
 
-        let result = transaction.run(|it| it.perform(call));
+        let is_dequeue = call["f"] == "dequeue";
+        let result = transaction.run(|it| {
+            if is_dequeue && !self.delivered.is_null() {
+                it.delete(&self.delivered)?;
+            }
+            it.perform(call)
+        });
+        if is_dequeue && let Ok(element) = &result {
+            self.delivered = element.clone();
+        }
+
         let progress = transaction.progress;
         if result
             .as_ref()

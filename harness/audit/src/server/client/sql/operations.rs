@@ -9,13 +9,17 @@ use super::driver::Rows;
 use super::errors::SqlError;
 use super::transaction::Transaction;
 
+/// The states of an element.
+const NEW: &str = "new";
+const TAKEN: &str = "taken";
+
 /// Returns the statements of a workload, apart from `insert` and `delete`. The first only reads.
 pub(super) fn statements_of(workload: &str) -> &'static [&'static str] {
     match workload {
         "txn-list-append" | "append" => &["read", "append"],
         "txn-rw-register" | "long-fork" => &["read", "write"],
         "set" => &["read_keys"],
-        "queue" => &["read_keys", "dequeue"],
+        "queue" => &["read_keys", "dequeue", "cas"],
         "bank" => &["read_balances", "transfer"],
         _ => &["read", "write", "cas"],
     }
@@ -37,15 +41,16 @@ impl Transaction<'_> {
                     .map(|it| self.step(it))
                     .collect();
             }
-            ("read", "set") => return Ok(first_column(&self.query("read_keys", &[])?).into()),
+            ("read", "set") | ("drain", _) => {
+                return Ok(first_column(&self.query("read_keys", &[])?).into());
+            }
             ("read", "bank") => return self.read_balances(),
             ("read", _) => return self.read(&key),
-            ("dequeue", _) => return Ok(single(self.take("dequeue")?)),
-            ("drain", _) => return Ok(self.take("read_keys")?.into()),
+            ("dequeue", _) => return self.dequeue(),
 
             (name @ ("write" | "append"), _) => self.upsert(name, &key, value)?,
-            ("add" | "enqueue", _) => self.insert(&dialect.key(value), value)?,
-            ("delete", _) => _ = self.execute("delete", &[("keys", &key)])?,
+            ("add" | "enqueue", _) => self.insert(&dialect.key(value), &NEW.into())?,
+            ("delete", _) => self.delete(&call["key"])?,
             ("cas", _) => self.compare_and_set(&key, &value[0], &value[1])?,
             ("transfer", _) => self.transfer(value)?,
             (name, _) => {
@@ -136,16 +141,19 @@ impl Transaction<'_> {
         Ok(())
     }
 
-    /// Deletes the elements that a statement selects, and returns them.
-    fn take(&mut self, statement: &str) -> Result<Vec<Json>, SqlError> {
-        let elements = first_column(&self.query(statement, &[])?);
-        let keys = Vec::from_iter(elements.iter().map(|it| self.dialect.key(it)));
-        if !keys.is_empty()
-            && self.execute("delete", &[("keys", &keys.join(", "))])? < keys.len() as u64
-        {
-            return Err(SqlError::Refused("another client took the element"));
+    pub(super) fn delete(&mut self, key: &Json) -> Result<(), SqlError> {
+        self.execute("delete", &[("key", &self.dialect.key(key))])
+            .map(drop)
+    }
+
+    fn dequeue(&mut self) -> Result<Json, SqlError> {
+        let element = first_column(&self.query("dequeue", &[])?)
+            .into_iter()
+            .next();
+        if let Some(element) = &element {
+            self.compare_and_set(&self.dialect.key(element), &NEW.into(), &TAKEN.into())?;
         }
-        Ok(elements)
+        Ok(element.unwrap_or_default())
     }
 }
 

@@ -223,12 +223,7 @@ impl Setup<'_> {
     ) -> Result<(), SetupError> {
         let key = self.dialect.key(&TRIAL_KEY.into());
         let value = self.dialect.value(&TRIAL_VALUE.into());
-        let arguments = [
-            ("key", &*key),
-            ("keys", &*key),
-            ("value", &*value),
-            ("old", &*value),
-        ];
+        let arguments = [("key", &*key), ("value", &*value), ("old", &*value)];
 
         for (name, index) in statements {
             let forms = self.dialect.statements.forms(name);
