@@ -100,7 +100,8 @@ fn the_tool_accepts_every_command_of_the_pages() {
         ]
         .iter()
         .any(|it| command.starts_with(it));
-        let help = if names.contains(command) || lacks_context {
+        // No test may connect to a database of whoever runs it.
+        let help = if names.contains(command) || lacks_context || command.contains("://") {
             " --help"
         } else {
             ""

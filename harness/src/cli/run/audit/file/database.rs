@@ -111,8 +111,8 @@ impl Args {
         ];
         match obstacles.iter().find(|it| it.0) {
             Some((_, flag)) => Err(Failure::usage(format!(
-                "`{flag}` does not apply to a database that is already running; remove it, or write a subject file that \
-                 starts the database (docs/guides/databases.md)"
+                "`{flag}` does not apply to a database that is already running; remove it from the command or the profile, \
+                 or write a subject file that starts the database (docs/guides/databases.md)"
             ))),
             None => Ok(()),
         }
