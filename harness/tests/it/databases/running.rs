@@ -227,6 +227,14 @@ fn replaced_statements_are_tried_and_used() {
     let warning = "commit = 'DO $$ BEGIN IF random() < 0.2 THEN RAISE WARNING division_by_zero; END IF; END $$; COMMIT'";
     run(warning, &format!("-w queue {SHORT}")).with(0);
 
+    let unclaimed = "cas = 'UPDATE {table} SET val = val WHERE id = {key}'";
+    run(
+        unclaimed,
+        &format!("-w queue --isolation read-committed {SHORT}"),
+    )
+    .with(1)
+    .says("both claimed element");
+
     // This replica is stuck at the opening balances, which is consistent, but proves nothing.
     let stuck = format!(
         "client.url = '{0}'\nclient.replica = '{0}'\nsql.read_balances = 'SELECT id, 100 FROM {{table}}'",

@@ -1,14 +1,16 @@
-//! The evidence that only a run against a database has.
+//! The evidence and the checks that only a run against a database has.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::transactions::strongest_levels;
+use tribunal_checkers::{Counterexample, Judgement, Verdict};
+use tribunal_engine::judge::Judged;
 use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Omission};
 use tribunal_engine::judge::obligation::{Counts, Obligation};
-use tribunal_histories::{History, Outcome};
+use tribunal_histories::{History, Outcome, Value};
 
 use super::programs::request;
-use crate::server::client::results::shows_data;
+use crate::server::client::results::{RESULTS, shows_data};
 use crate::server::codec::is_read_only;
 use crate::server::plan::Plan;
 
@@ -60,6 +62,39 @@ fn count_operations(plan: &Plan, history: &History, counts: &mut Counts) {
             && replica_results.insert(operation.output);
         if is_new && operation.invoked > history.len() / 2 {
             counts.add(Obligation::ReplicaRead, 1);
+        }
+    }
+}
+
+/// Finds an element that was dequeued twice. The model of queues allows that, but the SQL client claims each element.
+pub(super) fn check_claims(plan: &Plan, history: &History, judged: &mut Judged) {
+    if plan.database_protocol().is_none() {
+        return;
+    }
+
+    let mut claims = BTreeMap::new();
+    let dequeues = history
+        .operations()
+        .filter(|it| it.outcome == Outcome::Ok && history.function(it.function) == "dequeue");
+    for dequeue in dequeues {
+        let element = history.value(dequeue.output);
+        if !element.is_nil()
+            && let Some(first) = claims.insert(dequeue.output, dequeue.invoked)
+        {
+            let counterexample = Counterexample::Contradiction {
+                key: Value::Nil,
+                operations: vec![first, dequeue.invoked],
+            };
+            let sentence = format!("two dequeues both claimed element {element}");
+            judged.parts.push(Verdict::new(
+                RESULTS,
+                Judgement::Invalid { counterexample },
+                vec![sentence],
+            ));
+            if judged.violated.is_empty() {
+                RESULTS.clone_into(&mut judged.violated);
+            }
+            return;
         }
     }
 }

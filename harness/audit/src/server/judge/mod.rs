@@ -403,6 +403,7 @@ impl Judge<'_> {
             // The user's own model or checkers judge the history.
             None => Judged::of_cluster(monitor),
         };
+        database::check_claims(self.plan, history, &mut judged);
         self.run_plugins(history, &mut judged, stop);
 
         let unread = files
