@@ -13,6 +13,12 @@ use super::url::{Protocol, Url};
 pub const URL_PASSWORD: &str = "_TRIBUNAL_URL_PASSWORD";
 pub const REPLICA_PASSWORD: &str = "_TRIBUNAL_REPLICA_PASSWORD";
 
+const POSTGRES_SQL: &str = r#"
+[sql]
+# Otherwise, clients spend most of a run waiting for the server to detect their deadlocks.
+begin = "BEGIN ISOLATION LEVEL {isolation}; SET LOCAL lock_timeout = '100ms'"
+"#;
+
 /// Checks the URL of a running database. It is printed and stored, so it must have no password.
 pub(crate) fn check_public(url: &Url) -> Result<(), String> {
     if url.password.is_some() {
@@ -43,6 +49,10 @@ pub fn write_subject(url: &str, replica: Option<&str>, folder: &Path) -> Result<
             .map_err(Failure::usage)?;
         let literal = url.replace('{', "{{").replace('}', "}}");
         text += &format!("{key} = {}\n", toml::Value::from(literal));
+    }
+
+    if protocol == Protocol::Postgres {
+        text += POSTGRES_SQL;
     }
 
     let path = folder.join(format!(

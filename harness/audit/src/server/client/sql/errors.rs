@@ -12,10 +12,11 @@ use crate::server::client::error::SetupError;
 ///
 /// Not among them are 40003 (`statement_completion_unknown`), MySQL's 1180 (error during commit), and 3101, which a
 /// member of Group Replication also returns when it leaves its group with a commit in flight.
-const ROLLED_BACK: [&str; 7] = [
+const ROLLED_BACK: [&str; 8] = [
     "40001", // serialization_failure
     "40002", // transaction_integrity_constraint_violation
     "40P01", // deadlock_detected
+    "55P03", // lock_not_available
     "23505", // unique_violation
     "1020",  // ER_CHECKREAD
     "1062",  // ER_DUP_ENTRY
