@@ -114,6 +114,9 @@ fn mariadb_is_serializable_but_read_committed_is_no_snapshot() {
     )
     .with(0)
     .says("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;");
+
+    place.write(".my.cnf", place.read(".my.cnf") + "\nssl_mode=REQUIRED");
+    audit(&place, &url).with(69).says("TLS");
 }
 
 #[needs(postgres)]

@@ -19,7 +19,7 @@ fn variable(name: &str) -> Option<String> {
 
 /// Completes a MySQL URL from `~/.my.cnf` and `MYSQL_PWD`. The file is not meant for servers that an audit starts.
 pub(super) fn complete_mysql(url: &mut Url, is_attached: bool) -> Result<(), String> {
-    if url.protocol != Protocol::MySql || url.password.is_some() {
+    if url.protocol != Protocol::MySql {
         return Ok(());
     }
     let mut section = if is_attached {
@@ -33,7 +33,22 @@ pub(super) fn complete_mysql(url: &mut Url, is_attached: bool) -> Result<(), Str
     {
         url.user = utf8_percent_encode(user, NON_ALPHANUMERIC).to_string();
     }
-    url.password = section.remove("password").or_else(|| variable("MYSQL_PWD"));
+    url.password = url
+        .password
+        .take()
+        .or(section.remove("password"))
+        .or_else(|| variable("MYSQL_PWD"));
+
+    for name in ["ssl-mode", "ssl-ca", "ssl-cert", "ssl-key"] {
+        let value = section
+            .get(name)
+            .or_else(|| section.get(&name.replace('-', "_")));
+        if let Some(value) = value
+            && url.parameters().all(|it| it.0 != name)
+        {
+            url.query += &format!("&{name}={}", utf8_percent_encode(value, NON_ALPHANUMERIC));
+        }
+    }
     Ok(())
 }
 
