@@ -35,6 +35,12 @@ fn mistakes_are_refused_before_anything_connects() {
             "unknown placeholder {old}",
         ),
         ("sql.begin = ''", "", "needs transactions"),
+        (
+            "client.replica = 'postgres://b'",
+            "-w queue",
+            "no reads for a replica",
+        ),
+        ("client.password = 'secret'", "", "password = ***"),
         ("sql.commit = ''", "", "empty statement"),
         (
             "sql.begin = 'BEGIN'",

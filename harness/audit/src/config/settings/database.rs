@@ -35,6 +35,36 @@ impl Settings {
         })
     }
 
+    /// Checks that the built-in client can perform a workload with these settings.
+    pub(super) fn check_database_workload(&self, workload: &str) -> Result<(), String> {
+        if self.database_protocol(workload).is_none() {
+            return Ok(());
+        }
+
+        let needs_transactions =
+            workload.starts_with("txn-") || ["bank", "long-fork"].contains(&workload);
+        if needs_transactions
+            && self
+                .tables
+                .sql
+                .get("begin")
+                .is_some_and(|it| it.all().is_empty())
+        {
+            return Err(format!(
+                "workload `{workload}` needs transactions, but sql.begin is empty; choose another, as with `-w kv`"
+            ));
+        }
+
+        if ["queue", "unique-ids"].contains(&workload)
+            && self.tables.client.get_ref().replica.is_some()
+        {
+            return Err(format!(
+                "workload `{workload}` has no reads for a replica; choose another, or remove the replica"
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the level that the transactions of a workload request: that of the flag, that of the file, or else
     /// `default`. Returns `None` if they request none.
     pub fn sql_isolation(
@@ -50,21 +80,6 @@ impl Settings {
             level.map_err(|why| self.located(wrong(text, why)))
         });
         let chosen = flag.or(of_file.transpose()?);
-
-        let needs_transactions =
-            workload.starts_with("txn-") || ["bank", "long-fork"].contains(&workload);
-        if needs_transactions
-            && self.database_protocol(workload).is_some()
-            && self
-                .tables
-                .sql
-                .get("begin")
-                .is_some_and(|it| it.all().is_empty())
-        {
-            return Err(format!(
-                "workload `{workload}` needs transactions, but sql.begin is empty; choose another, as with `-w kv`"
-            ));
-        }
 
         match self.database_protocol(workload).filter(|it| it.is_sql()) {
             None if flag.is_some() => {

@@ -290,7 +290,9 @@ impl Settings {
     pub fn workload(&self, name: &str) -> Result<&'static Entry, String> {
         let supported = |name: &str| self.workloads.iter().find(|known| known.name == name);
         if let Some(workload) = supported(name) {
-            return Ok(workload);
+            return self
+                .check_database_workload(workload.name)
+                .map(|()| *workload);
         }
 
         if name == NO_CLIENTS.name {
@@ -306,7 +308,9 @@ impl Settings {
         // The name may be a synonym, such as `lin-kv` for `kv`.
         let built_in = Entry::find_for(System::Program, name).map_err(|error| error.to_string())?;
         if let Some(workload) = supported(built_in.name) {
-            return Ok(workload);
+            return self
+                .check_database_workload(workload.name)
+                .map(|()| *workload);
         }
 
         let names: Vec<_> = self.workloads.iter().map(|known| known.name).collect();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::error::Error;
 use super::http::After;
@@ -94,9 +94,9 @@ impl Connections {
             host.try_into().map_err(io::Error::other)?,
         );
         let mut session = session.map_err(io::Error::other)?;
-        session.complete_io(&mut socket).map_err(|error| {
-            io::Error::other(format!("TLS: {error} (a private CA needs SSL_CERT_FILE)"))
-        })?;
+        session
+            .complete_io(&mut socket)
+            .map_err(|error| io::Error::other(tls_error(&error)))?;
         Ok(Box::new(StreamOwned::new(session, socket)))
     }
 
@@ -133,6 +133,21 @@ impl Connections {
         self.was_unframed = after == After::Unframed;
         Ok(reply)
     }
+}
+
+/// Describes a failed handshake, with its usual cause.
+pub(super) fn tls_error(error: &io::Error) -> String {
+    let cause = match error.get_ref().and_then(|it| it.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+            " (a private CA needs SSL_CERT_FILE)"
+        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::Other(_))) => {
+            " (it must have version 3, and must not be a CA)"
+        }
+        Some(rustls::Error::InvalidMessage(_)) => " (this port may not use TLS)",
+        _ => "",
+    };
+    format!("TLS: {error}{cause}")
 }
 
 /// Returns whether the server has neither closed an idle connection nor sent anything on it, such as a 408.

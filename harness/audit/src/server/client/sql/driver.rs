@@ -72,6 +72,8 @@ impl Connection {
             query,
             ..
         } = url;
+        check_files(url)?;
+
         // Unlike psql and mysql, the driver would ignore a CA unless the mode asks for it.
         let has_ca = url
             .parameters()
@@ -181,6 +183,20 @@ impl Connection {
             Driver::MySql(it) => block_on(self.timeout, it.close()),
         };
     }
+}
+
+/// Checks that the files in a URL exist. The driver's error would not name them.
+fn check_files(url: &Url) -> Result<(), SqlError> {
+    for (name, value) in url.parameters() {
+        let path = decode(value);
+        let is_path = name.starts_with("ssl") && !name.ends_with("mode") || path.starts_with('/');
+        if is_path && let Err(error) = std::fs::metadata(&path) {
+            return Err(SqlError::Settings(format!(
+                "cannot read {path} ({name}): {error}"
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn block_on<T>(

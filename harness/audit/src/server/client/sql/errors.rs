@@ -6,6 +6,7 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use crate::config::database::url::Protocol;
 use crate::output::shown;
+use crate::server::client::connections::tls_error;
 use crate::server::client::error::SetupError;
 
 /// The errors that mean that a transaction was rolled back, even in reply to `COMMIT`.
@@ -68,9 +69,10 @@ impl SqlError {
     /// Describes an error of the setup with its remedy. `what` is the step that has failed.
     pub(super) fn in_setup(&self, protocol: Protocol, what: &str) -> SetupError {
         let remedy = match self {
-            _ if self.is_in(&BAD_LOGIN) => {
-                &format!("check the user, and {}", protocol.password_hint())
-            }
+            _ if self.is_in(&BAD_LOGIN) => &format!(
+                "check the user and the TLS parameters, and {}",
+                protocol.password_hint()
+            ),
             _ if self.is_missing_database() => "create it, or name another one in the URL",
             _ if self.is_in(&NO_PRIVILEGE) => {
                 "the database must exist, and the user must be allowed to create, use and drop tables in it"
@@ -88,7 +90,7 @@ impl SqlError {
             }
             Self::Connection(_) => {
                 return SetupError::Transient(format!(
-                    "{what}: {self}; check the address, and that the server is running"
+                    "{what}: {self}; check the URL's scheme and address, and that the server is running"
                 ));
             }
             _ => return SetupError::Transient(format!("{what}: {self}")),
@@ -115,7 +117,7 @@ impl From<sqlx::Error> for SqlError {
             sqlx::Error::Io(error)
                 if error.get_ref().is_some_and(|it| it.is::<rustls::Error>()) =>
             {
-                Self::Settings(format!("TLS: {error}"))
+                Self::Settings(tls_error(&error))
             }
             sqlx::Error::Io(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
                 Self::Connection("the server closed the connection".to_owned())

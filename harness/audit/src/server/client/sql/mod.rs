@@ -105,9 +105,14 @@ impl Database for SqlClient<'_> {
         } else {
             Role::Primary
         };
+        let server = if role == Role::Replica {
+            "replica"
+        } else {
+            "server"
+        };
         let mut connection = self
             .connection(role)
-            .map_err(|error| Error::Definite(format!("cannot connect: {error}")))?;
+            .map_err(|error| Error::Definite(format!("cannot connect to the {server}: {error}")))?;
 
         let has_choice = target.replica.is_some() || target.url.addresses.len() > 1;
         self.log.begin(
