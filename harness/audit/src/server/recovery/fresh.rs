@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tribunal_engine::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 use tribunal_histories::{Kind, Value};
 
-/// The most unused operations that are drawn to find a suitable one.
+/// The most unused operations that are drawn in a row to find a suitable one.
 const DRAWS_MAX: usize = 2_000;
 
 #[derive(Clone)]
@@ -47,24 +47,16 @@ impl Fresh {
         }
     }
 
-    /// Returns the next operation that the run has not made yet.
-    fn next(&mut self, context: &mut Context) -> Option<Invocation> {
-        loop {
-            let Next::Operation(invocation) = self.operations.op(context) else {
-                return None;
-            };
-
-            let mut is_used = false;
-            for value in self.values(&invocation.call) {
-                if let Some(count @ 1..) = self.used.get_mut(&value) {
-                    *count -= 1;
-                    is_used = true;
-                }
-            }
-            if !is_used {
-                return Some(invocation);
+    /// Returns whether the run has used a value of this call, and counts that use as skipped.
+    fn skip_if_used(&mut self, call: &Call) -> bool {
+        let mut is_used = false;
+        for value in self.values(call) {
+            if let Some(count @ 1..) = self.used.get_mut(&value) {
+                *count -= 1;
+                is_used = true;
             }
         }
+        is_used
     }
 
     /// Returns the next suitable operation, and drops those before it. If there is none, nothing is dropped.
@@ -74,11 +66,21 @@ impl Fresh {
         is_suitable: impl Fn(&Invocation) -> bool,
     ) -> Option<Invocation> {
         let mut copy = self.clone();
-        let found = std::iter::from_fn(|| copy.next(context))
-            .take(DRAWS_MAX)
-            .find(is_suitable)?;
-        *self = copy;
-        Some(found)
+        let mut draws = 0;
+        while draws < DRAWS_MAX
+            && let Next::Operation(invocation) = copy.operations.op(context)
+        {
+            if copy.skip_if_used(&invocation.call) {
+                // The generator has not caught up yet, and a long run has many reads before its last update.
+                draws = 0;
+            } else if is_suitable(&invocation) {
+                *self = copy;
+                return Some(invocation);
+            } else {
+                draws += 1;
+            }
+        }
+        None
     }
 }
 
@@ -135,5 +137,37 @@ impl Generator for Followed {
                 *fresh.used.entry(value).or_default() += 1;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::plan::generator::{Interpreter, calls, deferred, once};
+
+    use super::*;
+
+    #[test]
+    fn an_unused_write_is_found_after_a_long_run() {
+        let last_used = 10 * DRAWS_MAX as i64;
+        let mut number = 0;
+        let operations = calls(move |_| {
+            number += 1;
+            Call::new(
+                if number % 2 == 0 { "write" } else { "read" },
+                Value::Nil,
+                Value::Int(number),
+            )
+        });
+        let fresh = SharedFresh::new(operations, false);
+        fresh.lock().used = (1..=last_used).map(|it| (Value::Int(it), 1)).collect();
+
+        let probe = deferred(move |context| {
+            let found = fresh
+                .lock()
+                .find(&mut context.clone(), |it| it.call.function == "write");
+            once(found.unwrap().call)
+        });
+        let next = Interpreter::new(probe, 1, 0).next(0);
+        assert!(matches!(next, Next::Operation(it) if it.call.value == Value::Int(last_used + 2)));
     }
 }
