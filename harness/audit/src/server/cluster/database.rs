@@ -24,7 +24,7 @@ use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::statement_log::{self, operation_id};
 
-/// After this time, the user is told why the audit waits.
+/// Delay before a slow task prints a progress message.
 const SLOW_TASK: Duration = Duration::from_secs(3);
 
 /// Time limit for the removal. S3 needs one request for each object.
