@@ -3,7 +3,7 @@
 pub mod deep;
 
 use serde::Serialize;
-use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
 use tribunal_engine::conclude::{Doubt, ledger};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
@@ -353,8 +353,8 @@ fn search_config(
 ) -> Result<SearchConfig, ExploreError> {
     let config = config_of(protocol, request)?;
     let properties = properties_of(protocol.name(), request.properties.as_deref())?;
-    let setup = Setup::fresh(protocol, config.with_bugs(request.bugs), request.sync)
-        .with_rules(!properties.is_empty());
+    let setup = Setup::fresh(protocol, config.with_bugs(request.bugs), request.sync);
+    let setup = checking_only(&properties, setup);
 
     Ok(SearchConfig {
         reductions: request.reductions,
@@ -364,6 +364,17 @@ fn search_config(
         threads: request.threads,
         ..SearchConfig::of(setup, request.budget.clone())
     })
+}
+
+/// Turns all other properties off, so that a counterexample does not end at one of them.
+fn checking_only(properties: &[&PropertyInfo], setup: Setup) -> Setup {
+    let is_on = |id: &str| properties.iter().any(|info| info.id == id);
+    let all = properties_for(setup.protocol.name()).unwrap_or_default();
+    let disabled = all.iter().filter(|info| !is_on(info.id));
+
+    setup
+        .with_rules(is_on(step_rules::INFO.id))
+        .without_properties(disabled.map(|info| info.id.to_owned()).collect())
 }
 
 /// Finds properties by id, in any case. Without ids, returns all properties of the protocol. `-RA1` means all except

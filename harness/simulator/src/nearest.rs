@@ -13,7 +13,7 @@
 
 use std::time::Duration;
 
-use tribunal_checkers::properties::{PropertyInfo, events, properties_for};
+use tribunal_checkers::properties::{PropertyInfo, events};
 use tribunal_checkers::{CheckerEntry, Limits};
 use tribunal_engine::investigate::delta::DeltaDebugging;
 use tribunal_engine::judge::judges_ends;
@@ -25,6 +25,7 @@ use tribunal_histories::Trace;
 use tribunal_protocols::any::Implementation;
 
 use crate::replay::ReplayError;
+use crate::replay::enabled_properties;
 use crate::shrink::{Shrinker, Shrunk, TakenSteps, shrink};
 
 pub use crate::shrink::SearchReport;
@@ -88,7 +89,7 @@ fn search(
     watch: Watch<'_>,
 ) -> Vec<SearchReport> {
     let known = best.steps.clone();
-    let all = properties_for(shrinker.setup.protocol.name()).unwrap_or_default();
+    let all = &enabled_properties(&shrinker.setup)[..];
     let is_violated = |info: &&'static PropertyInfo| info.id == shrinker.violated;
     let violated = Vec::from_iter(
         all.iter()

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_checkers::properties::{Monitor, PropertyInfo, properties_for};
 use tribunal_checkers::{Answer, Limits, Verdict};
 use tribunal_exploration::{LOOP_BEGINS, PATIENCES, Recovery, SETTLED, ending, loop_of, recovery};
 use tribunal_histories::{
@@ -76,6 +77,10 @@ impl ObservedCluster {
     /// Starts a cluster with its observer. `properties` says whether cluster properties are judged.
     pub fn new(setup: &Setup, properties: bool) -> Self {
         let mut observer = RunObserver::of(setup.protocol.name(), properties);
+        if let Some(monitor) = &mut observer.monitor {
+            *monitor = Monitor::new(&enabled_properties(setup));
+        }
+
         Self {
             cluster: setup.start(&mut observer),
             observer,
@@ -183,6 +188,15 @@ impl ObservedCluster {
             .map(|node| NodeSnapshot::of(&self.cluster.view(node), self.cluster.is_up(node)))
             .collect()
     }
+}
+
+/// Returns the properties of a cluster's protocol that are on.
+pub(crate) fn enabled_properties(setup: &Setup) -> Vec<&'static PropertyInfo> {
+    let all = properties_for(setup.protocol.name()).unwrap_or_default();
+    all.iter()
+        .copied()
+        .filter(|info| setup.checks(info.id))
+        .collect()
 }
 
 /// Reads the cluster's setup from the header of a trace.

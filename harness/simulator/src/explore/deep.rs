@@ -26,7 +26,7 @@ use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
 use tribunal_report::Fact;
 
-use super::{Exploration, ExploreRequest, conclude, properties_of};
+use super::{Exploration, ExploreRequest, checking_only, conclude, properties_of};
 use crate::plan::Plan;
 use crate::run;
 use crate::runner::{final_read, runner};
@@ -350,6 +350,7 @@ impl DeepSearch {
 
         let setup = Setup::from_json(self.protocol, trace.header.config.clone())?;
         let properties = properties_of(self.protocol.name(), self.request.properties.as_deref())?;
+        let setup = checking_only(&properties, setup);
         let mut state = DeepState::new(setup.clone(), properties);
         let model = trace.header.model.as_deref().unwrap_or_default();
         let mut steps = 0;

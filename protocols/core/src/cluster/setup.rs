@@ -24,6 +24,8 @@ pub struct Setup {
     seed: Option<u64>,
     /// True if the nodes check their step rules.
     checks_rules: bool,
+    /// The ids of the properties that are off.
+    disabled: Vec<String>,
 }
 
 /// A setup, as a trace stores it.
@@ -34,6 +36,8 @@ struct TraceSetup<C> {
     config: C,
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     disks: Vec<Json>,
+    #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
+    disabled: Vec<String>,
 }
 
 impl Setup {
@@ -46,6 +50,7 @@ impl Setup {
             disks: Vec::new(),
             seed: None,
             checks_rules: true,
+            disabled: Vec::new(),
         }
     }
 
@@ -62,6 +67,19 @@ impl Setup {
             checks_rules,
             ..self
         }
+    }
+
+    /// Turns the properties with these ids off, for everything that replays a trace of this cluster.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_properties(self, disabled: Vec<String>) -> Self {
+        Self { disabled, ..self }
+    }
+
+    /// Returns whether the property with this id is on.
+    #[doc(hidden)]
+    pub fn checks(&self, property: &str) -> bool {
+        self.disabled.iter().all(|id| id != property)
     }
 
     /// Returns the setup of a cluster with empty disks, for a certain type of nodes.
@@ -85,6 +103,7 @@ impl Setup {
             disks: written.disks,
             seed: None,
             checks_rules: true,
+            disabled: written.disabled,
         };
         setup.read_nodes()?;
         Ok(setup)
@@ -99,6 +118,7 @@ impl Setup {
             sync: self.sync,
             config: &self.config,
             disks: self.disks.clone(),
+            disabled: self.disabled.clone(),
         })
     }
 
