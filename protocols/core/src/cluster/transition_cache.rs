@@ -14,15 +14,40 @@ use super::transition::Transitions;
 /// The cache is split, so that threads rarely wait for each other.
 const SHARDS: usize = 64;
 
-/// The size at which a part is emptied. What is needed again is computed again.
-const KNOWN_MAX: usize = 1 << 12;
+/// The entries of one generation of a shard. An entry of Raft takes about 4 kB, and a larger cache is barely faster.
+const GENERATION_MAX: usize = 48;
 
 /// The fingerprints of the node's state and of the event.
 pub(super) type Key = (u64, u64);
 
 /// The cached transitions.
 pub(super) struct TransitionCache {
-    shards: Vec<Mutex<FxHashMap<Key, Transitions>>>,
+    shards: Vec<Mutex<Shard>>,
+}
+
+/// Two generations of entries. An entry is dropped if it is not used for a whole generation.
+#[derive(Default)]
+struct Shard {
+    recent: FxHashMap<Key, Transitions>,
+    older: FxHashMap<Key, Transitions>,
+}
+
+impl Shard {
+    fn get(&mut self, key: Key) -> Option<Transitions> {
+        if let Some(transitions) = self.recent.get(&key) {
+            return Some(transitions.clone());
+        }
+        let transitions = self.older.remove(&key)?;
+        Some(self.insert(key, transitions))
+    }
+
+    fn insert(&mut self, key: Key, transitions: Transitions) -> Transitions {
+        if self.recent.len() >= GENERATION_MAX {
+            std::mem::swap(&mut self.recent, &mut self.older);
+            self.recent.clear();
+        }
+        self.recent.entry(key).or_insert(transitions).clone()
+    }
 }
 
 impl TransitionCache {
@@ -40,15 +65,11 @@ impl TransitionCache {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
         };
-        if let Some(transitions) = lock().get(&key) {
-            return transitions.clone();
+        if let Some(transitions) = lock().get(key) {
+            return transitions;
         }
         let transitions = done();
-        let mut shard = lock();
-        if shard.len() >= KNOWN_MAX {
-            shard.clear();
-        }
-        shard.entry(key).or_insert(transitions).clone()
+        lock().insert(key, transitions)
     }
 }
 
