@@ -60,7 +60,10 @@ impl SharedProperty {
         if !self.property.property.concerns(context) {
             return Ok(false);
         }
-        if let Some(alone) = Arc::get_mut(&mut self.property) {
+        // Reading the count is much cheaper than the atomic exchange in `get_mut`.
+        if Arc::strong_count(&self.property) == 1
+            && let Some(alone) = Arc::get_mut(&mut self.property)
+        {
             alone.fingerprints.take();
             return alone.property.observe(context);
         }

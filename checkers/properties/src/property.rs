@@ -77,6 +77,10 @@ where
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
         (self.0)(context)
     }
+
+    fn judge(&self, context: &StepContext<'_>) -> Option<Result<bool, Violation>> {
+        Some((self.0)(context))
+    }
 }
 
 impl<F> fmt::Debug for Memoryless<F> {
