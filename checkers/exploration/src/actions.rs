@@ -174,6 +174,14 @@ impl Search {
         let everybody = NodeSet::all(self.setup.config.nodes());
         let may_crash_within = self.budget.crash_within_steps && self.may_crash(state);
 
+        // In most states a node has reached the last term, and this is the cheapest way to rule out its next election.
+        if let (Step::Fire { node, .. }, Some(bound)) = (step, self.budget.term)
+            && state.cluster.view(*node).term == bound
+            && self.is_beyond_term_alone(state, step)
+        {
+            return;
+        }
+
         let whole = SearchAction {
             participants: everybody,
             ..SearchAction::of(step.clone())

@@ -340,6 +340,8 @@ struct Exchange<'a> {
     /// True once a participant has crashed: the rest of the exchange is lost.
     has_crashed: bool,
     deliveries: usize,
+    /// Those of the deliveries that went to a node.
+    node_deliveries: u16,
     result: ActionResult,
 }
 
@@ -376,6 +378,7 @@ impl<'a> Exchange<'a> {
             lost: Vec::new(),
             has_crashed: false,
             deliveries: 0,
+            node_deliveries: 0,
             result: ActionResult::default(),
         };
 
@@ -458,11 +461,10 @@ impl<'a> Exchange<'a> {
         };
 
         if receiver.is_some() {
-            let delivery = u16::try_from(self.result.effects.len()).unwrap_or(u16::MAX);
             // Variants of an action differ in the delivery during which a node crashes, and in the effects that come
             // before the crash.
             if let Some(point) = self.action.crash
-                && point.delivery == delivery
+                && point.delivery == self.node_deliveries
             {
                 self.has_crashed = true;
                 step = Step::CrashDuring {
@@ -472,9 +474,13 @@ impl<'a> Exchange<'a> {
                 };
             }
 
-            let effects = self.count_effects.then(|| self.cluster.effects_of(&step));
-            let effects = u16::try_from(effects.flatten().unwrap_or(0)).unwrap_or(u16::MAX);
-            self.result.effects.push(effects);
+            self.node_deliveries += 1;
+            if self.count_effects {
+                let effects = self.cluster.effects_of(&step).unwrap_or(0);
+                self.result
+                    .effects
+                    .push(u16::try_from(effects).unwrap_or(u16::MAX));
+            }
         }
 
         match self.cluster.take(&step, observer) {
