@@ -31,6 +31,9 @@ pub const NOWHERE: Host = 0;
 /// The file through which a program controls the hosts.
 pub(crate) const FILE: &str = "/dev/world-hosts";
 
+/// The file in the world's folder that has the last answer of the world's caller.
+pub(crate) const ANSWER_FILE: &str = "answer";
+
 /// How packets between hosts are delayed. A connection loses nothing, because everything after a late packet waits for
 /// it. But a connection can be reset, and a UDP datagram that is lost is not sent again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,6 +106,8 @@ pub(crate) enum Order {
     Log(String),
     Begin,
     AwaitIdle(Duration),
+    AwaitDeadline(Duration),
+    Ask(String),
     Nodes(crate::nodes::NodeOrder),
     Containers(crate::containers::ContainerOrder),
     Carried {
@@ -245,6 +250,29 @@ pub fn await_idle(at_most: Duration) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::ResourceBusy => Ok(true),
         result => result.map(|()| false),
     }
+}
+
+/// In an idle world, waits until just before the next thread wakes or timer expires. Returns false at once if there is no
+/// such deadline `within` this time.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn await_deadline(within: Duration) -> io::Result<bool> {
+    match order(&Order::AwaitDeadline(within)) {
+        Err(error) if error.kind() == io::ErrorKind::TimedOut => Ok(false),
+        result => result.map(|()| true),
+    }
+}
+
+/// Stops the world until its caller has [answered](crate::Dialogue::answer). No virtual time passes.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn ask(question: String) -> io::Result<Vec<u8>> {
+    order(&Order::Ask(question))?;
+    fs::read(Path::new(crate::FOLDER).join(ANSWER_FILE))
 }
 
 /// Returns the note of the world's branch with this index, if that has been taken. Asking costs no stop.

@@ -79,7 +79,7 @@ pub use confine::confine;
 pub use folder::FOLDER;
 pub use length::file_length;
 pub use outcome::{Difference, Ending, Error, Gap, Outcome};
-pub use snapshot::Snapshot;
+pub use snapshot::{Dialogue, Pause, Snapshot};
 pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on

@@ -1,10 +1,10 @@
-//! A world that was frozen at a moment, and can be continued any number of times.
+//! Worlds that stand still: a snapshot can be continued any number of times, and a dialogue once.
 
 use std::io;
 use std::time::Duration;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-use crate::supervisor::Holder;
+use crate::supervisor::{Caller, Holder};
 use crate::{Error, Outcome, World};
 
 /// A copy of a world at a moment. Resuming it gives the same outcome as running from the start, only sooner.
@@ -31,7 +31,44 @@ pub struct Snapshot {
     holder: Holder,
 }
 
+/// A running world whose program has [asked](crate::hosts::ask) its caller something. Dropping it ends the world.
+#[derive(Debug)]
+pub struct Dialogue(pub(crate) Box<Caller>);
+
+/// The reason why a world has stopped running.
+#[derive(Debug)]
+pub enum Pause {
+    /// A program waits for the answer to this question.
+    Asked(String, Dialogue),
+    /// The world has ended. It has no outcome if it was stopped.
+    Ended(Option<Outcome>),
+}
+
+impl Dialogue {
+    /// Answers with one line, and runs the world until its next question.
+    ///
+    /// # Errors
+    ///
+    /// If the supervisor has ended.
+    pub fn answer(self, line: &str, stop: &dyn Fn() -> bool) -> Result<Pause, Error> {
+        self.0.answer(line, stop)
+    }
+}
+
 impl World {
+    /// Runs the world until its first question, from its start or from a snapshot that [begins like](Self::begins_like) it.
+    ///
+    /// # Errors
+    ///
+    /// As for [`run`](Self::run) and [`Snapshot::resume`].
+    pub fn run_until_asked(
+        &self,
+        from: Option<&Snapshot>,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Pause, Error> {
+        Caller::start(self, from.map(|it| (&it.holder, it.after)), stop)
+    }
+
     /// Runs the world until this long after a program has [begun](crate::hosts::begin) the test, and freezes it before
     /// the branches of that moment.
     ///
@@ -127,6 +164,25 @@ impl Snapshot {
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 #[derive(Debug)]
 enum Holder {}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[derive(Debug)]
+pub(crate) enum Caller {}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+impl Caller {
+    fn start(
+        _: &World,
+        _: Option<(&Holder, Duration)>,
+        _: &dyn Fn() -> bool,
+    ) -> Result<Pause, Error> {
+        Err(Error::OtherSystem)
+    }
+
+    fn answer(self, _: &str, _: &dyn Fn() -> bool) -> Result<Pause, Error> {
+        match self {}
+    }
+}
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 impl Holder {

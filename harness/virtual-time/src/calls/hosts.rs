@@ -62,6 +62,12 @@ impl Supervisor {
                     return Err(Errno::EBUSY);
                 }
             }
+            Order::AwaitDeadline(within) => {
+                if let Some(wait) = self.await_deadline(within)? {
+                    return Ok(Reply::Wait(wait));
+                }
+            }
+            Order::Ask(question) => self.question = Some(question),
             Order::Carried {
                 from,
                 to,

@@ -69,11 +69,13 @@ pub(super) const CLOCK: usize = 3;
 pub(super) const ADDRESSES: usize = 4;
 pub(super) const MEMORY: usize = 5;
 
-/// A message from the supervisor. Any but `Log` and `Cpu` is its last.
+/// A message from the supervisor. Any but `Log`, `Cpu` and `Asked` is its last.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Report {
     Log(Line),
     Cpu(Vec<(Consumer, Duration)>),
+    /// The world waits for a line that answers this question.
+    Asked(String),
     Ran(Box<Outcome>),
     /// A snapshot was taken at this virtual time.
     Held(Duration),
@@ -106,6 +108,7 @@ impl Report {
             Self::Failed(error) | Self::Log(Line(_, _, error)) => error,
             Self::Ran(outcome) => outcome.ending.to_string(),
             Self::Cpu(_) => "it reported no result".to_owned(),
+            Self::Asked(_) => "it waits for an answer".to_owned(),
             Self::Held(_) => "it has stopped for a snapshot".to_owned(),
         };
         Error::Start {
@@ -145,7 +148,9 @@ impl Link {
         if !self.wait(stop) {
             return Ok(None);
         }
-        self.folder = system::receive_files(&self.socket).map_err(lost)?.pop();
+        if self.folder.is_none() {
+            self.folder = system::receive_files(&self.socket).map_err(lost)?.pop();
+        }
 
         let mut reader = BufReader::new(&self.socket);
         while !reader.buffer().is_empty() || self.wait(stop) {
@@ -185,7 +190,17 @@ impl Link {
         world: &World,
         stop: &dyn Fn() -> bool,
     ) -> Result<Option<Outcome>, Error> {
-        let mut outcome = match self.report(stop)? {
+        let report = self.report(stop)?;
+        self.conclude(world, report)
+    }
+
+    /// Ends the world after its last report, and copies its results.
+    pub(super) fn conclude(
+        mut self,
+        world: &World,
+        report: Option<Report>,
+    ) -> Result<Option<Outcome>, Error> {
+        let mut outcome = match report {
             Some(Report::Ran(outcome)) => Some(*outcome),
             Some(report) => return Err(report.into_error(world)),
             None => None,

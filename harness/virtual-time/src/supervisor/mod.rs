@@ -13,6 +13,7 @@ mod clock_page;
 mod code;
 pub(crate) mod containers;
 mod debugger;
+mod dialogue;
 mod disks;
 mod exec;
 mod journal;
@@ -46,6 +47,7 @@ use std::time::Duration;
 
 pub(crate) use clock_page::{SPARE, TEXT_FILE, TEXT_FILE_NAME};
 pub(crate) use debugger::inspect;
+pub(crate) use dialogue::Caller;
 pub(crate) use launch::{USER, run};
 pub(crate) use nodes::{Action, DURABLE};
 pub(crate) use process::{After, Awaited, Descriptor, Process, Stopped, Thread, Wait};
@@ -120,6 +122,8 @@ pub(crate) struct Supervisor {
     first_watches: bool,
     /// The thread that waits until the world is idle.
     idle_waiter: Option<i32>,
+    /// The question for the world's caller that a program has asked in this turn.
+    pub(crate) question: Option<String>,
     ending: Option<Ending>,
     limit: Time,
     patience_s: u64,
@@ -185,6 +189,7 @@ impl Supervisor {
             first,
             first_watches: world.first_watches,
             idle_waiter: None,
+            question: None,
             ending: None,
             limit: u64::try_from(world.limit.as_nanos()).unwrap_or(NEVER),
             patience_s: world.patience.as_secs().max(1),
@@ -204,6 +209,7 @@ impl Supervisor {
         loop {
             self.let_time_pass();
             reporter.flush(&mut self.log);
+            self.ask_caller(reporter);
             self.debug_between_turns();
             if let Some(ending) = self.ending.take() {
                 return Some(ending);

@@ -2,6 +2,9 @@
 //! nothing.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+use nix::errno::Errno;
 
 use super::log::log;
 use super::{Awaited, Stopped, Supervisor, Thread, Wait};
@@ -94,6 +97,24 @@ impl Supervisor {
         log!(self, Trace, "thread {id} waits: {:?}", wait.what);
         self.set_wait(id, Some(wait));
         self.alert_monitor(id);
+    }
+
+    /// Returns the wait until just before the next deadline, or `None` if that moment has come.
+    pub(crate) fn await_deadline(&self, within: Duration) -> Result<Option<Wait>, Errno> {
+        let deadline = self.kernel.next_event().min(self.waits.next_deadline());
+        let until = deadline.saturating_sub(1);
+        let left = Duration::from_nanos(until.saturating_sub(self.kernel.now));
+
+        if left.is_zero() || self.waits.awake().count() > 1 {
+            return Ok(None);
+        }
+        if left > within {
+            return Err(Errno::ETIMEDOUT);
+        }
+        Ok(Some(Wait {
+            what: Awaited::Time,
+            until,
+        }))
     }
 
     pub(crate) fn end_wait(&mut self, id: i32) {

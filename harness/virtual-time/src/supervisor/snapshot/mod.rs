@@ -64,7 +64,7 @@ pub(crate) struct Holder(Arc<Namespace>);
 
 /// Keeps the process of a holder alive. The snapshots of its continuations are in its PID namespace, and would end with it.
 #[derive(Debug)]
-struct Namespace {
+pub(super) struct Namespace {
     link: Link,
     _outer: Option<Arc<Self>>,
 }
@@ -107,6 +107,15 @@ impl Holder {
         self.request(world, after, None)
             .map_err(lost)?
             .finish(world, stop)
+    }
+
+    /// Starts a continuation, and returns it with a value that keeps the holder alive.
+    pub(super) fn continuation(
+        &self,
+        world: &World,
+        after: Duration,
+    ) -> io::Result<(Link, Arc<Namespace>)> {
+        Ok((self.request(world, after, None)?, Arc::clone(&self.0)))
     }
 
     fn request(&self, world: &World, after: Duration, hold: Option<Duration>) -> io::Result<Link> {
