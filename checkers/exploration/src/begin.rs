@@ -6,10 +6,10 @@
 
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_histories::NodeSet;
-use tribunal_protocols::cluster::{Observer, Setup};
+use tribunal_protocols::cluster::{NoSuchStep, Observer, Setup};
 use tribunal_protocols::{Cluster, Step};
 
-use super::bounds::{Atomicity, Budget};
+use super::bounds::{Atomicity, Budget, Programs};
 use super::runner::{ActionRunner, SearchAction};
 use super::state::CheckerState;
 
@@ -55,19 +55,22 @@ impl InitialState {
         setup: &Setup,
         budget: &Budget,
         properties: &[&'static PropertyInfo],
+        programs: Option<Programs>,
     ) -> Result<Self, QuestionError> {
         let mut initial = Self {
             cluster: started(setup, budget, &mut ()),
             steps: Vec::new(),
             checkers: CheckerState::of(properties),
         };
+        initial.checkers.milestones.first_leader = programs.and_then(|it| it.first_leader);
+
         // Nodes may have sent messages when they started.
         if !budget.begin.is_empty() {
             initial.settle()?;
         }
 
         for name in &budget.begin {
-            let step = initial.cluster.find(name);
+            let step = initial.find(name, programs.is_some());
             let step = step.map_err(|why| initial.error(&why))?;
             initial.take(step)?;
             initial.settle()?;
@@ -75,6 +78,22 @@ impl InitialState {
 
         initial.show(setup, budget);
         Ok(initial)
+    }
+
+    /// Finds a step by its name. For a program, `fire n1` means its next timer, and not a wait.
+    fn find(&self, name: &str, is_program: bool) -> Result<Step, NoSuchStep> {
+        let mut timers = self.cluster.timers();
+        let next = timers.find(|(node, timer, _)| {
+            is_program && name == format!("fire {node}") && !Programs::is_wait(timer)
+        });
+        match next {
+            Some((node, timer, _)) => Ok(Step::Fire {
+                node,
+                timer,
+                choice: 0,
+            }),
+            None => self.cluster.find(name),
+        }
     }
 
     /// Delivers all packets and syncs all disks.

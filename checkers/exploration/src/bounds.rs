@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use tribunal_histories::NodeId;
+use tribunal_protocols::any::AnyDatum;
 
 /// What may happen on a path. Each count is for the whole path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -64,6 +65,18 @@ pub struct Budget {
 pub struct Programs {
     /// The node that hosts shared services. It has no faults, and its timers are choices, which use no budget.
     pub services: Option<NodeId>,
+    /// The node that [`Budget::begin`] elects, if the programs do not report their roles.
+    pub first_leader: Option<NodeId>,
+}
+
+impl Programs {
+    /// The name of the timer that only lets time pass, until just before a deadline.
+    pub const WAIT: &str = "wait";
+
+    /// Returns whether a timer is [`WAIT`](Self::WAIT).
+    pub fn is_wait(timer: &AnyDatum) -> bool {
+        timer.to_string() == Self::WAIT
+    }
 }
 
 /// The nodes that a client may ask.

@@ -108,12 +108,8 @@ fn finish(
     }
 
     let is_too_wide = search.is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
-    let details = search.details();
-    (
-        found(search, measure(&checker), cut, path),
-        details,
-        is_too_wide,
-    )
+    let found = found(search, measure(&checker), cut, path);
+    (found, search.details(), is_too_wide)
 }
 
 fn measure(checker: &impl Checker<Search>) -> Progress {

@@ -92,7 +92,12 @@ pub(super) fn search_of(
     question: SearchConfig,
     options: &SearchOptions,
 ) -> Result<Search, QuestionError> {
-    let initial = InitialState::of(&question.setup, &question.budget, &question.properties)?;
+    let initial = InitialState::of(
+        &question.setup,
+        &question.budget,
+        &question.properties,
+        options.programs,
+    )?;
     search_from(initial, question, options)
 }
 
@@ -151,6 +156,8 @@ pub(super) fn search_from(
         renamings,
         coverage: Coverage::of(protocol.name(), &question.properties),
         answered,
+        excused: options.excused.clone(),
+        violating_state: OnceLock::new(),
         cost: Cost::default(),
         properties: question.properties,
         model: question.model,

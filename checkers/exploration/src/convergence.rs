@@ -10,17 +10,19 @@ use std::sync::atomic::Ordering;
 
 use tribunal_histories::{EventRecord, Kind, Process};
 use tribunal_protocols::any::AnyDatum;
+use tribunal_protocols::cluster::ArmedTimer;
 use tribunal_protocols::{ClientId, Cluster, Step};
 
+use super::bounds::Programs;
 use super::search::Search;
 use super::state::{CheckerState, SearchState};
 
 /// Wrong reads are a violation after this many rounds, once this much time has passed on every node with a timer.
 const ROUNDS_MIN: u32 = 16;
-const TIME_MIN_US: u64 = 5_000_000;
+const TIME_MIN_US: u64 = 10_000_000;
 
 /// The limits at which the check is given up.
-const ROUNDS_MAX: u32 = 128;
+const ROUNDS_MAX: u32 = 256;
 const DELIVERIES_MAX: usize = 200;
 
 /// A cluster whose faults have ended.
@@ -139,8 +141,14 @@ impl<'a> Healed<'a> {
             .give_up("the nodes never stop exchanging messages before the final reads")
     }
 
+    fn timers(&self) -> impl Iterator<Item = ArmedTimer> {
+        self.cluster
+            .timers()
+            .filter(|(_, timer, _)| !Programs::is_wait(timer))
+    }
+
     fn fire_timers(&mut self) {
-        for (node, timer, after) in Vec::from_iter(self.cluster.timers()) {
+        for (node, timer, after) in Vec::from_iter(self.timers()) {
             self.elapsed_us[node.index()] += after.min_us;
             self.take(Step::Fire {
                 node,
@@ -151,8 +159,7 @@ impl<'a> Healed<'a> {
     }
 
     fn has_waited(&self) -> bool {
-        self.cluster
-            .timers()
+        self.timers()
             .all(|(node, ..)| self.elapsed_us[node.index()] >= TIME_MIN_US)
     }
 

@@ -9,6 +9,7 @@ use tribunal_protocols::Step;
 use tribunal_protocols::registry::Protocol;
 
 use super::events::EventTotals;
+use super::reached::Reached;
 use super::runner::{ActionKind, SearchAction};
 use super::state::CheckerState;
 use tribunal_checkers::properties::PropertyInfo;
@@ -45,6 +46,8 @@ pub(super) struct Coverage {
     properties: Vec<&'static str>,
     /// A bit for each property that was tested.
     tested: AtomicU64,
+    /// The union of the milestones of all paths.
+    reached: AtomicU64,
     pub(super) events: EventTotals,
 }
 
@@ -79,6 +82,7 @@ impl Coverage {
     /// Marks the probes that the last action hit, and the properties that were tested on the way to this state.
     pub(super) fn see(&self, checkers: &CheckerState) {
         set(&self.hit, self.bits(checkers));
+        set(&self.reached, checkers.milestones.bits());
 
         if let Some(monitor) = &checkers.monitor {
             let places = (0..self.properties.len()).zip(monitor.exercised());
@@ -99,7 +103,16 @@ impl Coverage {
 
     /// Returns all counters, for a checkpoint.
     pub(super) fn counters(&self) -> impl Iterator<Item = &AtomicU64> {
-        self.steps.iter().chain([&self.hit, &self.tested])
+        self.steps.iter()
+    }
+
+    /// Returns all sets of bits, for a checkpoint.
+    pub(super) fn masks(&self) -> [&AtomicU64; 3] {
+        [&self.hit, &self.tested, &self.reached]
+    }
+
+    pub(super) fn reached(&self) -> Reached {
+        Reached::from_bits(self.reached.load(Ordering::Relaxed))
     }
 
     /// Returns the probes that were hit.

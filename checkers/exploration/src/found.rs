@@ -123,6 +123,9 @@ pub(super) fn found(
     let counterexample = path.map(|path| {
         // A state knows what it violates, except for the final request, which is asked later.
         let last = path.last().map(|(state, _)| state);
+        if let Some(last) = last {
+            search.violating_state.get_or_init(|| last.fingerprint());
+        }
         let violated = last.and_then(|last| match &last.violation {
             Some(violated) => Some(violated.to_string()),
             None => search.violated_in_the_end(last).map(str::to_owned),

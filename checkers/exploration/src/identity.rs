@@ -67,7 +67,7 @@ impl Search {
         ]
     }
 
-    /// Returns everything that the result of a search is computed from, apart from its states.
+    /// Returns everything that the result of a search is computed from, apart from its states and the masks of its coverage.
     pub(super) fn counters(&self) -> Vec<&AtomicU64> {
         let own = [
             &self.visited,

@@ -29,7 +29,7 @@
 //! | `runner` | carries out an action, which may be many steps |
 //! | `alike`, `commuting` | leave out states that differ only in names, and orders that lead to the same state |
 //! | `by_stateright` | lets stateright search the model |
-//! | `levels` | searches breadth-first without storing states: on disk, with checkpoints, in shards, and in builds without the feature `stateright` |
+//! | `levels` | searches breadth-first without storing states: on disk, with checkpoints, in shards, on many machines, and in builds without the feature `stateright` |
 //! | `deep` | searches around a state of a simulated run |
 //! | `fair` | looks for fair cycles in which an operation never completes |
 //! | `recovery` | would the cluster answer if no further fault happened? |
@@ -59,6 +59,7 @@ mod identity;
 mod known;
 mod levels;
 mod options;
+mod reached;
 mod recovery;
 mod runner;
 mod search;
@@ -84,6 +85,10 @@ pub use found::{Cut, Found, SearchPath};
 #[doc(hidden)]
 pub use identity::this_build;
 pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, Storage};
+#[doc(hidden)]
+pub use options::{WorkerShare, Workers};
+#[doc(hidden)]
+pub use reached::Reached;
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
 pub use search::{NOT_LIVE, WRONG_HISTORY};
 pub use shard::ShardSummary;
@@ -103,8 +108,10 @@ pub fn explore(
     match explore_with(question, &SearchOptions::default(), watch) {
         Ok((found, _)) => Ok(found),
         Err(SearchError::Question(error)) => Err(error),
-        Err(SearchError::Checkpoint { .. } | SearchError::Executable(_)) => {
-            unreachable!("there are no checkpoints or shards")
+        Err(
+            SearchError::Checkpoint { .. } | SearchError::Executable(_) | SearchError::Workers(_),
+        ) => {
+            unreachable!("there are no checkpoints, shards or workers")
         }
     }
 }
@@ -127,6 +134,12 @@ pub fn explore_with(
             ..search.details()
         };
         return Ok((found, details));
+    }
+
+    #[cfg(feature = "workers")]
+    if let Some(workers) = &options.workers {
+        let search = search_of(question, options)?;
+        return levels::workers::search(&search, threads, workers, options, watch);
     }
 
     #[cfg(feature = "stateright")]

@@ -8,6 +8,7 @@ use tribunal_checkers::properties::events::EventCoverage;
 
 use super::begin::QuestionError;
 use super::bounds::Programs;
+use super::reached::Reached;
 use super::shard::ShardSummary;
 
 /// Further options of a search. The default changes nothing.
@@ -28,6 +29,13 @@ pub struct SearchOptions {
     /// Set if the nodes stand for external programs.
     #[doc(hidden)]
     pub programs: Option<Programs>,
+    /// The [states](SearchDetails::violating_state) whose violations do not end the search.
+    #[doc(hidden)]
+    pub excused: Vec<u64>,
+    /// Set if this process is one of several that make the search together. Its checkpoints are then whole levels.
+    #[cfg(feature = "workers")]
+    #[doc(hidden)]
+    pub workers: Option<Workers>,
 }
 
 impl SearchOptions {
@@ -72,6 +80,26 @@ pub struct Shard {
     pub count: u32,
 }
 
+/// The processes of one search, and the place of this one among them.
+#[derive(Clone, Debug)]
+pub struct Workers {
+    /// The number of this worker, from 0.
+    pub index: usize,
+    /// The host and port of each worker.
+    pub addresses: Vec<String>,
+}
+
+/// The part of a search that one worker has done.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct WorkerShare {
+    /// The states whose fingerprints it stores.
+    pub owned: u64,
+    /// The successors that it has computed.
+    pub generated: u64,
+    /// The bytes that it has sent since it started.
+    pub sent_bytes: u64,
+}
+
 /// The program that visited the states.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -86,6 +114,8 @@ pub enum Engine {
     LevelsOnDisk,
     /// Random walks.
     RandomWalks,
+    /// Our breadth-first search, by several processes on timely dataflow.
+    Workers,
 }
 
 /// Details of a search, besides its [result](super::Found).
@@ -110,6 +140,15 @@ pub struct SearchDetails {
     /// What protocol events have checked, if the nodes emit any. A checkpoint does not keep this.
     #[doc(hidden)]
     pub events: Option<EventCoverage>,
+    /// The furthest that its paths got.
+    #[doc(hidden)]
+    pub reached: Reached,
+    /// The fingerprint of the state in which the counterexample ends.
+    #[doc(hidden)]
+    pub violating_state: Option<u64>,
+    /// The share of each worker, if there were workers.
+    #[doc(hidden)]
+    pub workers: Vec<WorkerShare>,
 }
 
 /// An error that prevents a search with options from starting.
@@ -130,4 +169,7 @@ pub enum SearchError {
     /// The running executable cannot be read.
     #[error("cannot read this executable, to which checkpoints and shards are tied: {0}")]
     Executable(String),
+    /// A worker cannot listen on its address, or its peers belong to another search.
+    #[error("{0}")]
+    Workers(String),
 }

@@ -18,7 +18,7 @@ use super::actions::{UNORDERED_WRITES_MAX, actors};
 use super::alike::names_matter;
 use super::answered::AnsweredOperations;
 use super::begin::InitialState;
-use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions};
+use super::bounds::{Asked, Atomicity, Budget, Limits, Programs, Reductions};
 use super::cost::Cost;
 use super::coverage::Coverage;
 use super::fair::FairCheck;
@@ -27,7 +27,7 @@ use super::options::SearchDetails;
 use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::{ActionKind, ActionRunner, SearchAction};
 use super::seen::KnownHistories;
-use super::state::{BudgetUsed, CheckerState, SearchState};
+use super::state::{BudgetUsed, CheckerState, RENAMINGS_MAX, SearchState};
 use super::trace_bounds::TraceBounds;
 use tribunal_checkers::explore::Progress;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
@@ -64,6 +64,11 @@ pub(super) struct Search {
     /// See [`SearchOptions::unordered_disks`](super::SearchOptions::unordered_disks).
     pub(super) unordered_disks: bool,
 
+    /// See [`SearchOptions::excused`](super::SearchOptions::excused).
+    pub(super) excused: Vec<u64>,
+    /// The fingerprint of the state in which the counterexample ends.
+    pub(super) violating_state: OnceLock<u64>,
+
     pub(super) coverage: Coverage,
     pub(super) answered: AnsweredOperations,
     pub(super) cost: Cost,
@@ -99,9 +104,6 @@ pub const NOT_LIVE: &str = "liveness";
 
 /// What a clients' history violates that no order explains.
 pub const WRONG_HISTORY: &str = "linearizability";
-
-/// The most renamings that are tried for a state. More would cost more time than the merged states save.
-const RENAMINGS_MAX: usize = 24;
 
 impl Search {
     /// Returns the first state.
@@ -270,7 +272,8 @@ impl Search {
 
     /// Returns whether a state violates nothing, neither now nor if no further fault happens.
     pub(super) fn is_nothing_wrong(&self, state: &SearchState) -> bool {
-        state.violation.is_none() && self.violated_in_the_end(state).is_none()
+        self.excused.contains(&state.fingerprint())
+            || state.violation.is_none() && self.violated_in_the_end(state).is_none()
     }
 
     /// Adds what the search counts itself to these numbers of states.
@@ -291,8 +294,15 @@ impl Search {
     /// with it. The exception are links that keep the order of their packets, because others wait behind it. In a
     /// search around a known failure every such action is left out: the trace without it is shorter.
     fn may_be_idle(&self, action: &SearchAction) -> bool {
-        let delivers = matches!(&action.kind, ActionKind::Step(Step::Deliver(_)));
-        self.trace_bounds.is_some() || self.reductions.moot && delivers && !self.budget.in_order
+        match &action.kind {
+            _ if self.trace_bounds.is_some() => true,
+            ActionKind::Step(Step::Deliver(_)) => self.reductions.moot && !self.budget.in_order,
+            // A program is offered a wait before it is known whether it has a deadline.
+            ActionKind::Step(Step::Fire { timer, .. }) => {
+                self.runner.programs.is_some() && Programs::is_wait(timer)
+            }
+            _ => false,
+        }
     }
 
     /// Returns whether an action changed nothing but the packets that arrived.
@@ -445,6 +455,8 @@ impl Search {
                 && !is_set(&self.decided),
             history_model: is_set(&self.decided).then(|| self.model.clone()),
             events: self.coverage.events.coverage(),
+            reached: self.coverage.reached(),
+            violating_state: self.violating_state.get().copied(),
             ..SearchDetails::default()
         }
     }

@@ -22,6 +22,9 @@ pub struct ShardSummary {
     pub silent: Vec<String>,
     /// The codes of the properties that were exercised. Shards of earlier releases do not have them.
     pub tested: Option<Vec<String>>,
+    /// True if no other shard counts any of its states, as among workers.
+    #[serde(default)]
+    pub is_disjoint: bool,
 }
 
 impl ShardSummary {
@@ -46,6 +49,9 @@ impl ShardSummary {
 
     /// Estimates the number of distinct states: the more there are, the lower are the lowest hashes.
     pub fn distinct(&self) -> u64 {
+        if self.is_disjoint {
+            return self.states;
+        }
         match self.sample.get(Self::SAMPLE - 1) {
             Some(highest) => ((u64::MAX / (*highest).max(1))
                 .saturating_mul(Self::SAMPLE as u64 - 1))

@@ -14,10 +14,14 @@ use tribunal_protocols::cluster::{Cluster, Observer};
 
 use super::bounds::KINDS_MAX;
 use super::commuting::{LastAction, PossibleActions};
+use super::reached::Milestones;
 use super::seen::Seen;
 use super::trace_bounds::BoundsUsed;
 use tribunal_checkers::properties::events::EventChecker;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
+
+/// The most renamings that are tried for a state. More would cost more time than the merged states save.
+pub(super) const RENAMINGS_MAX: usize = 24;
 
 /// How much of the budget a path has used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -44,6 +48,7 @@ pub(super) struct CheckerState {
     pub(super) new_events: Vec<EventRecord>,
     /// The probes that the last action hit.
     pub(super) notes: Vec<&'static str>,
+    pub(super) milestones: Milestones,
 }
 
 impl CheckerState {
@@ -63,12 +68,14 @@ impl CheckerState {
 
 impl Observer for CheckerState {
     fn observe(&mut self, observation: &Observation<'_>) {
+        self.milestones.observe(observation);
         if let Some(monitor) = &mut self.monitor {
             monitor.observe(observation);
         }
     }
 
     fn client_event(&mut self, event: EventRecord) {
+        self.milestones.client_event(&event);
         self.new_events.push(event);
     }
 
@@ -117,18 +124,29 @@ impl SearchState {
             fingerprint: 0,
         };
 
-        // In one state n1 leads and n2 follows, in the other it is the reverse. Renaming n1 and n2 gives each state the
-        // other's fingerprint, so the smaller of the two is the same for both.
-        let history = fingerprint(&(state.checkers.seen.fingerprint, &state.used));
-        let under = (0..renamings.len()).map(|which| {
-            let cluster = state.cluster.fingerprint(renamings, which);
-            let monitor = state.checkers.monitor.as_ref();
-            let monitor = monitor.map(|monitor| monitor.fingerprint(renamings, which));
-            fingerprint(&(cluster, monitor, history))
-        });
-        state.fingerprint = under.min().unwrap_or_default();
-
+        state.fingerprint = state.canonical_fingerprint(renamings);
         state
+    }
+
+    /// Returns the same number for states that differ only by a renaming.
+    ///
+    /// In one state n1 leads and n2 follows, in another it is the reverse. Renaming n1 and n2 gives each cluster the
+    /// other's fingerprint, so the smaller of the two is the same for both. The monitor is expensive to hash, so it only
+    /// breaks ties.
+    fn canonical_fingerprint(&self, renamings: &Renamings) -> u64 {
+        let mut clusters = [0; RENAMINGS_MAX];
+        let clusters = &mut clusters[..renamings.len()];
+        for (which, cluster) in clusters.iter_mut().enumerate() {
+            *cluster = self.cluster.fingerprint(renamings, which);
+        }
+        let least = clusters.iter().min();
+
+        let monitor = self.checkers.monitor.as_ref().and_then(|monitor| {
+            let tied = (0..clusters.len()).filter(|which| clusters.get(*which) == least);
+            tied.map(|which| monitor.fingerprint(renamings, which))
+                .min()
+        });
+        fingerprint(&(least, monitor, self.checkers.seen.fingerprint, &self.used))
     }
 
     /// Marks the state with the property that was violated on the way to it. Another path may lead to the same cluster

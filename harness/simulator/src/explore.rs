@@ -129,12 +129,14 @@ pub fn explore_protocol_with(
 ) -> anyhow::Result<(Exploration, SearchDetails)> {
     let config = search_config(protocol, request)?;
     let (mut found, mut details) = explore_with(config.clone(), options, watch)?;
-    match &mut details.shard {
-        // Another shard may have tested what this one has not.
-        Some(shard) => shard
+    if let Some(shard) = &mut details.shard {
+        shard
             .silent
-            .retain(|operation| is_of_client(protocol, operation)),
-        None => found = with_gaps(protocol, found),
+            .retain(|operation| is_of_client(protocol, operation));
+    }
+    // Another shard may have tested what this one has not.
+    if options.shard.is_none() {
+        found = with_gaps(protocol, found);
     }
     Ok((conclude_search(&config, found), details))
 }

@@ -91,6 +91,10 @@ impl Explored for Raft {
             "--terms 4 --timeouts election=1,transfer=1,0 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --late 1 --op 'transfer-leadership n3' --op 'transfer-leadership n2' --set pre_vote=false --set lease_reads=true";
         "local-reads" "reads of a node's own state, and a restart"
             "--nodes 2 --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --crashes 1 --op 'write y 1; local-read y; read y' --set pre_vote=false";
+        "figure-8" "lost entries: two nodes that take turns to lead, up to 8 actions"
+            "--terms 4 --timeouts election=4 --actors 2 --grain elections --set pre_vote=false --set entries_per_message=1 --properties RI5 --depth 8 --states 150000";
+        "rival-removals" "lost entries: two leaders that remove each other"
+            "--nodes 4 --terms 3 --timeouts election=2 --actors 2 --asks own --begin 'fire n1 election' --grain rounds --op 'remove-node n2' --op 'remove-node n1' --set pre_vote=false --properties RI5 --states 150000";
         "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts election=4,heartbeat=4 --crashes 1 --duplicates 1 --op 'write x 1; write x 2; read x' --op 'write x 3; read x' --set pre_vote=false --strategy random --states 150000";
         "walks-snapshots" "the same with snapshots and slow disks"

@@ -18,13 +18,16 @@
 //! (delayed duplicate detection). On one thread, states are found in the same order as by stateright, wherever batches
 //! end.
 //!
-//! Every shard visits the same first levels, and then only its part of the first level that is wide enough.
+//! Every shard visits the same first levels, and then only its part of the first level that is wide enough. Processes
+//! that can reach each other share all levels instead: see `workers`.
 
 mod files;
 mod store;
 #[cfg(test)]
 mod tests;
 mod visitor;
+#[cfg(feature = "workers")]
+pub(super) mod workers;
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -34,7 +37,6 @@ use std::time::Instant;
 
 use rustc_hash::FxHashSet;
 use tribunal_histories::fingerprint;
-use tribunal_histories::stored::Version;
 
 use super::Progress;
 use super::found::{Cut, Found, found};
@@ -129,30 +131,13 @@ pub(super) fn search(
     let mut queue = shared.open()?;
     let resumed_from = Some(queue.store.saved() as usize).filter(|states| *states > 0);
 
-    let (mut cut, is_finished) = (None, AtomicBool::new(false));
-    let visited = thread::scope(|scope| {
-        let (shared, queue, is_finished, watching) =
-            (&shared, &mut queue, &is_finished, thread::current());
-        let searching = scope.spawn(move || {
-            let visited = shared.visit_all(queue, threads.max(1));
-            is_finished.store(true, Relaxed);
-            watching.unpark();
-            visited
-        });
-        // A thread that has panicked is finished without saying so.
-        while cut.is_none() && !is_finished.load(Relaxed) && !searching.is_finished() {
-            cut = watch(&shared.progress()).map(Cut::Stopped);
-        }
-        let signal = if options.has_checkpoints() {
-            &shared.is_paused
-        } else {
-            &search.stopped
-        };
-        signal.store(true, Relaxed);
-        searching
-            .join()
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-    });
+    let signal = if options.has_checkpoints() {
+        &shared.is_paused
+    } else {
+        &search.stopped
+    };
+    let work = || shared.visit_all(&mut queue, threads.max(1));
+    let (visited, mut cut) = watched(work, signal, &mut || watch(&shared.progress()));
 
     cut = cut.filter(|_| !queue.is_complete);
     if let (Err(error), Some(storage)) = (visited, &options.storage) {
@@ -172,13 +157,8 @@ pub(super) fn search(
         },
         resumed_from,
         shard: options.shard.map(|shard| ShardSummary {
-            version: Version,
-            search: fingerprint(&(&queue.identity[1..], shard.count)),
-            states: found.progress.distinct as u64,
             sample,
-            has_judged: found.has_judged(),
-            silent: found.silent.clone(),
-            tested: Some(found.tested.iter().map(|id| (*id).to_owned()).collect()),
+            ..summary_of(fingerprint(&(&queue.identity[1..], shard.count)), &found)
         }),
         ..search.details()
     };
@@ -190,6 +170,40 @@ pub(super) fn search(
     Ok((found, details))
 }
 
+/// Does the work on another thread. If `watch` returns a reason first, sets the signal for that thread to stop.
+fn watched<T: Send>(
+    work: impl FnOnce() -> T + Send,
+    signal: &AtomicBool,
+    watch: &mut dyn FnMut() -> Option<String>,
+) -> (T, Option<Cut>) {
+    let is_finished = AtomicBool::new(false);
+    let watching = thread::current();
+
+    thread::scope(|scope| {
+        let working = scope.spawn(|| {
+            let result = work();
+            is_finished.store(true, Relaxed);
+            watching.unpark();
+            result
+        });
+
+        // A thread that has panicked is finished without saying so.
+        let mut cut = None;
+        while cut.is_none() && !is_finished.load(Relaxed) && !working.is_finished() {
+            cut = watch().map(Cut::Stopped);
+        }
+        signal.store(true, Relaxed);
+        (joined(working), cut)
+    })
+}
+
+/// Waits for a thread, and passes its panic on.
+fn joined<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+    thread
+        .join()
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
 /// Makes a small search in memory, on the caller's thread.
 pub(super) fn search_here(search: &Search) -> Found {
     let options = SearchOptions::default();
@@ -197,6 +211,18 @@ pub(super) fn search_here(search: &Search) -> Found {
     let mut queue = shared.open().expect("there is no checkpoint");
     shared.visit_all(&mut queue, 1).expect("there is no disk");
     shared.into_found(None)
+}
+
+/// Summarises a search, without a sample.
+fn summary_of(search: u64, found: &Found) -> ShardSummary {
+    ShardSummary {
+        search,
+        states: found.progress.distinct as u64,
+        has_judged: found.has_judged(),
+        silent: found.silent.clone(),
+        tested: Some(found.tested.iter().map(|id| (*id).to_owned()).collect()),
+        ..ShardSummary::default()
+    }
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -279,6 +305,7 @@ impl<'a> Shared<'a> {
                 &self.sample_end,
             ],
             self.search.counters(),
+            self.search.coverage.masks().into(),
         ]
         .concat()
     }
@@ -336,7 +363,6 @@ impl<'a> Shared<'a> {
     }
 
     fn table(&self, fingerprint: u64) -> MutexGuard<'_, FxHashSet<u64>> {
-        // A fingerprint is the least of those under all renamings, so only its low bits are spread evenly.
         locked(&self.seen[fingerprint as usize % TABLES])
     }
 
@@ -484,12 +510,7 @@ impl<'a> Shared<'a> {
             let count = (threads as u64).min((at.end - at.next).div_ceil(CHUNK));
             let others: Vec<_> = (1..count).map(|_| scope.spawn(work)).collect();
             let own = work();
-            let others = others.into_iter().map(|other| {
-                other
-                    .join()
-                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            });
-            others.fold(own, Result::and)
+            others.into_iter().map(joined).fold(own, Result::and)
         })?;
 
         let chunks = chunks.into_inner().unwrap_or_else(PoisonError::into_inner);

@@ -21,7 +21,7 @@ use crate::identity::BUILD;
 /// The first line of a checkpoint. The number increases when other builds can no longer read how far it got.
 const FORMAT: (&str, &str) = (SIGNATURE, "1");
 
-const MANIFEST: &str = "checkpoint";
+pub(super) const MANIFEST: &str = "checkpoint";
 const DRAFT: &str = "checkpoint.new";
 const LINKS: &str = "links";
 const RUN: &str = "visited-";
@@ -161,21 +161,8 @@ impl Store {
         check(MANIFEST)?;
         check(DRAFT)?;
 
-        let lock = fs::create_dir_all(folder).and_then(|()| {
-            File::options()
-                .append(true)
-                .create(true)
-                .open(folder.join("lock"))
-        });
-        let lock = lock.map_err(|error| format!("cannot write checkpoints here: {error}"))?;
-        // Some network file systems have no locks.
-        if let Err(fs::TryLockError::WouldBlock) = lock.try_lock() {
-            return Err(
-                "another search is using this folder; wait for it, or choose another".to_owned(),
-            );
-        }
         let mut store = Self {
-            lock: Some(lock),
+            lock: Some(lock_folder(folder)?),
             ..Self::default()
         };
 
@@ -184,9 +171,7 @@ impl Store {
                 return check(LINKS).map(|()| (store, None));
             }
             Ok(_) if !resume => {
-                return Err(
-                    "there is a checkpoint already; resume it, or choose another folder".to_owned(),
-                );
+                return Err(NOT_RESUMED.to_owned());
             }
             text => text.map_err(|error| format!("cannot read the checkpoint: {error}"))?,
         };
@@ -241,9 +226,29 @@ impl Store {
     }
 }
 
-const DAMAGED: &str = "the checkpoint is damaged; remove the folder to start again";
+pub(super) const NOT_RESUMED: &str =
+    "there is a checkpoint already; resume it, or choose another folder";
+pub(super) const DAMAGED: &str = "the checkpoint is damaged; remove the folder to start again";
 
-fn write_manifest(
+/// Creates a folder of checkpoints, and keeps other searches out while the returned file is open.
+pub(super) fn lock_folder(folder: &Path) -> Result<File, String> {
+    let lock = fs::create_dir_all(folder).and_then(|()| {
+        File::options()
+            .append(true)
+            .create(true)
+            .open(folder.join("lock"))
+    });
+    let lock = lock.map_err(|error| format!("cannot write checkpoints here: {error}"))?;
+    // Some network file systems have no locks.
+    if let Err(fs::TryLockError::WouldBlock) = lock.try_lock() {
+        return Err(
+            "another search is using this folder; wait for it, or choose another".to_owned(),
+        );
+    }
+    Ok(lock)
+}
+
+pub(super) fn write_manifest(
     folder: &Path,
     identity: &Identity,
     counters: &[u64],
@@ -276,7 +281,7 @@ fn write_manifest(
 }
 
 /// Returns the counters and the files of a checkpoint, if it belongs to this search.
-fn read_manifest(text: &str, identity: &Identity) -> Result<[Vec<u64>; 2], String> {
+pub(super) fn read_manifest(text: &str, identity: &Identity) -> Result<[Vec<u64>; 2], String> {
     let value = |name: &str| {
         let mut lines = text.lines().filter_map(|line| line.split_once('\t'));
         lines

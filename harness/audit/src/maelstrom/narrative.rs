@@ -32,7 +32,9 @@ pub(super) fn story(trace: &Trace, members: Members, sent: &BTreeMap<MessageKey,
                         states[node.index()] = DOWN.to_owned();
                         at = Some(Endpoint::Node(node));
                     }
-                    Some(Step::Timeout(node)) => at = Some(Endpoint::Node(node)),
+                    Some(Step::Timeout(node) | Step::Wait(node, _)) => {
+                        at = Some(Endpoint::Node(node))
+                    }
                     Some(Step::Invoke { process, .. } | Step::GiveUp { process }) => {
                         at = Some(Endpoint::of_process(process));
                     }

@@ -1,6 +1,8 @@
 //! The world in which a run begins. The header of a trace contains it, and a replay needs nothing else.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -8,7 +10,7 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 
 use super::codec::WorkloadCodec;
 use super::members::{Members, Node};
-use super::solo::Executions;
+use super::solo::{Output, Pool};
 use super::topology::Topology;
 use crate::Time;
 
@@ -84,8 +86,9 @@ pub struct WorldSetup {
     pub time: Time,
     /// True if the run ends as soon as it is clear that the program cannot be stepped.
     pub(super) is_trial: bool,
-    /// What nodes have done when they ran alone. Clones share it.
-    pub(super) executions: Executions,
+    /// The worlds of nodes that run alone, and the last output of each history, by its key. Clones share both.
+    pub(super) pool: Arc<OnceLock<Pool>>,
+    pub(super) outputs: Arc<Mutex<BTreeMap<u64, Output>>>,
 }
 
 impl WorldSetup {
@@ -100,7 +103,8 @@ impl WorldSetup {
             folder,
             time: Time::Stepped,
             is_trial: false,
-            executions: Executions::default(),
+            pool: Arc::default(),
+            outputs: Arc::default(),
         }
     }
 

@@ -158,7 +158,7 @@ pub(super) fn like(world: &MaelstromWorld, step: &Step) -> Option<Step> {
 }
 
 /// Delivers all messages in flight. Returns `None` if some node is down, or if the messages never end.
-fn deliver_all(world: &mut MaelstromWorld, taken: &mut Vec<Step>) -> Option<()> {
+pub(super) fn deliver_all(world: &mut MaelstromWorld, taken: &mut Vec<Step>) -> Option<()> {
     if !world.members().all().all(|node| world.is_ready(node)) {
         return None;
     }

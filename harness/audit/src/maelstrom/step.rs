@@ -22,6 +22,8 @@ pub(super) enum Step {
     },
     /// The clock of an explored node advances until the node acts.
     Timeout(Node),
+    /// The clock of an explored node advances until just before one of its deadlines, counted from 0.
+    Wait(Node, usize),
     /// In an explored run, the next request to a service gets this one of its possible answers, instead of the first.
     Choose(u64),
     /// A client stops waiting for its answer.
@@ -55,6 +57,9 @@ impl Step {
             Self::Start(node) => format!("start {node}"),
             Self::Kill(node) => format!("kill {node}"),
             Self::Timeout(node) => format!("fire {node} next"),
+            Self::Wait(node, index) => {
+                format!("wait {node} until just before deadline {}", index + 1)
+            }
             Self::Choose(choice) => format!("choose answer {choice}"),
             Self::Invoke { process, to, call } => {
                 let to = to.map(|node| format!("→{node}")).unwrap_or_default();
@@ -92,6 +97,13 @@ impl Step {
             "start" => Self::Start(members.named(rest)?),
             "kill" => Self::Kill(members.named(rest)?),
             "fire" => Self::Timeout(members.named(rest.strip_suffix(" next")?)?),
+            "wait" => {
+                let (node, number) = rest.split_once(" until just before deadline ")?;
+                Self::Wait(
+                    members.named(node)?,
+                    number.parse::<usize>().ok()?.checked_sub(1)?,
+                )
+            }
             "choose" => Self::Choose(rest.strip_prefix("answer ")?.parse().ok()?),
             "invoke" => {
                 let (client, rest) = rest.split_once(' ')?;
@@ -166,6 +178,7 @@ mod tests {
             r#"invoke c5 cas ["x",[1,null]]"#,
             r#"invoke c5→n2 read ["x",null]"#,
             "fire n2 next",
+            "wait n2 until just before deadline 1",
             "choose answer 3",
             "give up c1",
             r#"deliver n1→lin-kv #12 {"type":"echo #7 a→b","echo":"x y"}"#,

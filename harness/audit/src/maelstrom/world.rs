@@ -158,7 +158,9 @@ impl MaelstromWorld {
                 !is_down && self.in_flight.contains_key(&message.key())
             }
             Step::Lose(message) => self.in_flight.contains_key(&message.key()),
-            Step::Timeout(node) => self.setup.config.explored && self.is_up(*node),
+            Step::Timeout(node) | Step::Wait(node, _) => {
+                self.setup.config.explored && self.is_up(*node)
+            }
             Step::Choose(_) => self.setup.config.explored,
             Step::Note(_) => true,
         }
@@ -171,6 +173,7 @@ impl MaelstromWorld {
             Step::Start(node) if self.setup.config.explored => self.run_alone(*node, Input::Start),
             Step::Kill(node) if self.setup.config.explored => self.run_alone(*node, Input::Kill),
             Step::Timeout(node) => self.run_alone(*node, Input::Timeout),
+            Step::Wait(node, index) => self.run_alone(*node, Input::Approach(*index)),
             Step::Choose(choice) => self.choice = *choice,
             Step::Start(node) => self.start(*node),
             Step::Kill(node) => self.kill(*node),

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tribunal_report::progress::note;
-use tribunal_virtual_time::{Branch, Error, Outcome, Snapshot, World};
+use tribunal_virtual_time::{Branch, Error, Outcome, Pause, Snapshot, World};
 
 /// The number of beginnings that are remembered for each processor. Each may have a copy of all nodes' memory.
 const KEPT_PER_PROCESSOR: usize = 2;
@@ -114,6 +114,25 @@ fn resume(
     is_sure: bool,
     stop: &dyn Fn() -> bool,
 ) -> Option<Option<Outcome>> {
+    with_snapshot(world, after, is_sure, stop, |snapshot| {
+        snapshot.resume(world, stop)
+    })
+}
+
+/// Runs a world, which others share up to the beginning of the test, until its first question.
+pub(crate) fn run_until_asked(world: &World, stop: &dyn Fn() -> bool) -> Result<Pause, Error> {
+    let resume = |snapshot: &Snapshot| world.run_until_asked(Some(snapshot), stop);
+    with_snapshot(world, Duration::ZERO, false, stop, resume)
+        .map_or_else(|| world.run_until_asked(None, stop), Ok)
+}
+
+fn with_snapshot<T>(
+    world: &World,
+    after: Duration,
+    is_sure: bool,
+    stop: &dyn Fn() -> bool,
+    resume: impl FnOnce(&Snapshot) -> Result<T, Error>,
+) -> Option<T> {
     let mut known = beginnings();
     let place = known
         .iter()
@@ -150,7 +169,7 @@ fn resume(
                     None => world.snapshot(after, stop),
                 })
     {
-        match snapshot.resume(world, stop) {
+        match resume(snapshot) {
             Ok(outcome) => return Some(outcome),
             Err(_) => beginning.has_failed.store(true, Ordering::Relaxed),
         }

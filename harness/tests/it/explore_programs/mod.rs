@@ -1,5 +1,7 @@
 //! `explore maelstrom` on small programs. `ci/tests/explore-programs.py` searches whole implementations.
 
+mod timed;
+
 use tribunal_test_needs::needs;
 
 use crate::invocation::{Ended, Place};
@@ -73,7 +75,7 @@ fn an_expired_lease_depends_on_clocks() {
         .with(2)
         .says("`write x 2` never succeeded");
     explore(&place(), &format!("{flags} 1"), "lease")
-        .with(1)
+        .with(2)
         .says("depends on clocks");
 }
 

@@ -1,9 +1,9 @@
 //! Takes the steps of a counterexample with new processes and without the table, and records them as a trace.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_exploration::Programs;
 use tribunal_histories::Trace;
 use tribunal_protocols::Step as SearchStep;
 use tribunal_protocols::cluster::{Address, Body, Packet};
@@ -11,16 +11,14 @@ use tribunal_protocols::cluster::{Address, Body, Packet};
 use super::super::exact::canonical;
 use super::super::judge::judge;
 use super::super::message::{Endpoint, Message};
-use super::super::script::{ScriptError, recorded, setup_of};
+use super::super::script::recorded;
 use super::super::setup::WorldSetup;
-use super::super::shrink::like;
 use super::super::solo::Wire;
 use super::super::step::Step;
 use super::super::world::MaelstromWorld;
 use super::node::{Response, request_wire};
 use super::operations::Request;
 use super::table::Table;
-use crate::world::snapshots;
 
 struct Translation {
     world: MaelstromWorld,
@@ -30,14 +28,18 @@ struct Translation {
     waiting: VecDeque<Wire>,
 }
 
-/// Returns the trace of these steps if they fail. If not, the table is checked against what the nodes did.
-pub(super) fn confirm(mut setup: WorldSetup, steps: &[SearchStep], table: &Table) -> Option<Trace> {
-    snapshots::release();
+/// Takes these steps in a world with this many spare clients. Also returns whether all steps were possible.
+pub(super) fn repeat(
+    mut setup: WorldSetup,
+    steps: &[SearchStep],
+    spare_clients: usize,
+) -> (MaelstromWorld, bool) {
     for step in steps {
         if let SearchStep::Invoke { client, .. } = step {
             setup.config.concurrency = setup.config.concurrency.max(*client as usize + 1);
         }
     }
+    setup.config.concurrency += spare_clients;
 
     let mut translation = Translation {
         world: MaelstromWorld::new(setup, true),
@@ -45,30 +47,24 @@ pub(super) fn confirm(mut setup: WorldSetup, steps: &[SearchStep], table: &Table
         waiting: VecDeque::new(),
     };
     let is_complete = translation.take_all(steps).is_some();
+    (translation.world, is_complete)
+}
 
-    let mut world = translation.world;
+/// Returns the trace of these steps if they fail. If not, the table is checked against what the nodes did.
+pub(super) fn confirm(setup: WorldSetup, steps: &[SearchStep], table: &Table) -> Option<Trace> {
+    let (mut world, is_complete) = repeat(setup, steps, 0);
     let (_, judged) = judge(&world, &|| false);
     if judged.answer() == Answer::Invalid && (is_complete || world.is_violated()) {
         return recorded(&mut world, &judged);
     }
-    for node in world.members().all() {
-        table.check(node, world.inputs_of(node));
+    for history in world
+        .members()
+        .all()
+        .filter_map(|node| world.history_of(node))
+    {
+        table.check(history);
     }
     None
-}
-
-/// Returns whether the steps of a trace no longer fail if all clocks run at the same rate.
-pub(super) fn depends_on_clocks(trace: &Trace, setup: &WorldSetup) -> Result<bool, ScriptError> {
-    let (setup, steps) = setup_of(trace, setup.folder.clone())?;
-    let mut world = MaelstromWorld::new(setup, false);
-    world.common_time = Some(Duration::ZERO);
-
-    for step in &steps {
-        if let Some(step) = like(&world, step).filter(|_| !world.is_over()) {
-            world.take(&step);
-        }
-    }
-    Ok(judge(&world, &|| false).1.answer() != Answer::Invalid)
 }
 
 impl Translation {
@@ -111,6 +107,13 @@ impl Translation {
             }
             SearchStep::Fire { node, choice, .. } if node.index() == members.count => {
                 self.serve(Some(*choice))
+            }
+            SearchStep::Fire {
+                node,
+                timer,
+                choice,
+            } if Programs::is_wait(timer) => {
+                self.take(&Step::Wait(members.node(*node), *choice as usize))
             }
             SearchStep::Fire { node, .. } => self.take(&Step::Timeout(members.node(*node))),
             SearchStep::Crash { node, .. } => self.take(&Step::Kill(members.node(*node))),

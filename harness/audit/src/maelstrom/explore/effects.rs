@@ -1,5 +1,7 @@
 //! The part of a node's output that other nodes and the properties see.
 
+use tribunal_exploration::Programs;
+use tribunal_histories::Role;
 use tribunal_histories::protocol_events::{
     LineError, PaxosEvent, ProtocolEvent, RaftEvent, ZabEvent, next_event,
 };
@@ -83,10 +85,10 @@ impl Effects {
         let mut name = BodyHeader::of(&first.body).kind;
         name.retain(|it| it.is_ascii_graphic() && !",=".contains(it));
         name.truncate(NAME_MAX);
-        if name.is_empty() {
-            INTERNAL.to_owned()
-        } else {
-            name
+        match name.as_str() {
+            "" => INTERNAL.to_owned(),
+            Programs::WAIT => format!("{name}-message"),
+            _ => name,
         }
     }
 
@@ -105,6 +107,16 @@ impl Effects {
             _ => 0,
         });
         terms.max().unwrap_or_default()
+    }
+
+    /// Returns the last role in the events.
+    pub(super) fn role(&self) -> Option<Role> {
+        self.events.iter().rev().find_map(|event| match event {
+            ProtocolEvent::Raft(RaftEvent::Role { role, .. })
+            | ProtocolEvent::Paxos(PaxosEvent::Role { role })
+            | ProtocolEvent::Zab(ZabEvent::Epoch { role, .. }) => Some(*role),
+            _ => None,
+        })
     }
 
     /// Returns a line for each effect.

@@ -5,24 +5,31 @@
 //!
 //! | file | what is there |
 //! |---|---|
-//! | `table`, `effects`, `halt` | the transitions of single nodes, and the checks that they can be trusted |
-//! | `node`, `operations` | the table as a protocol, and its clients |
-//! | `confirm` | from a path of the search to a trace of the program |
+//! | `executions`, `effects`, `halt` | what the program did after each history, and why it may not be searchable |
+//! | `table` | the transitions of single nodes, with merged states |
+//! | `node`, `relays`, `operations` | the table as a protocol, and its clients |
+//! | `beginnings` | the steps before a search |
+//! | `confirm`, `timing` | from a path of the search to a trace of the program, and whether that proves a bug |
 
+mod beginnings;
 mod confirm;
 mod effects;
+mod executions;
 mod halt;
 mod node;
 mod operations;
+mod relays;
 mod table;
+mod timing;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tribunal_exploration::{
-    Budget, Cut, Found, Programs, Progress, SearchConfig, SearchDetails, SearchOptions,
-    explore_with,
+    Atomicity, Budget, Cut, Found, Programs, Progress, SearchConfig, SearchDetails, SearchOptions,
+    SearchPath, Strategy, Timeouts, explore_with,
 };
 use tribunal_histories::{NodeId, Trace};
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -30,21 +37,32 @@ use tribunal_report::exit::Failure;
 use tribunal_report::progress::now;
 use tribunal_simulator::explore::{ExploreRequest, gap};
 
+pub use self::beginnings::Opening;
 pub use self::effects::SILENT;
+use self::executions::Executions;
 pub use self::halt::{Cause, Halt};
 use self::node::{Config, FOLLOWS_PROTOCOL, Member, Shared};
 pub use self::operations::Operations;
 use self::operations::call_of;
-pub use self::table::Statistics;
-use self::table::{Restarts, Table};
+pub use self::table::{Merge, Statistics};
+use self::table::{Rules, Table};
 use super::setup::WorldSetup;
 use super::shrink::shrink;
 pub use super::solo::HORIZON;
-use super::solo::{Input, execute};
+use super::solo::{History, Input, Pool};
 use crate::world::snapshots;
 
 /// How long a counterexample is shrunk. `tribunal shrink` can continue.
 const SHRINK_TIME: Duration = Duration::from_secs(30);
+
+/// The most counterexamples that need clock drift and that one search passes over, to find one that does not.
+const EXCUSED_MAX: usize = 24;
+
+/// The most of them that are shrunk. The drift may only be in steps that the failure does not need.
+const SHRUNK_MAX: usize = 3;
+
+/// The most states of a search around the end of a random run.
+const NEIGHBOURHOOD_STATES: usize = 16;
 
 /// Gets the progress of a search and the number of executions, and returns why the search must end, if it must.
 pub type Watch<'a> = dyn FnMut(&Progress, u64) -> Option<String> + 'a;
@@ -52,8 +70,14 @@ pub type Watch<'a> = dyn FnMut(&Progress, u64) -> Option<String> + 'a;
 /// Makes searches of one program, which share its executions.
 pub struct Explorer {
     setup: WorldSetup,
+    pool: Arc<Pool>,
+    executions: Arc<Executions>,
     table: Arc<Table>,
     uses_services: bool,
+    opening: Option<Opening>,
+    /// The first counterexample that proves no bug, and the number of those that were shrunk.
+    doubtful: Option<(Trace, Excuse)>,
+    shrunk: usize,
     interrupted: fn() -> bool,
 }
 
@@ -61,96 +85,208 @@ pub struct Explorer {
 pub struct Searched {
     pub found: Found,
     pub details: SearchDetails,
-    pub counterexample: Option<Counterexample>,
+    /// A violation that new processes have shown again.
+    pub counterexample: Option<Trace>,
+    /// True if it has passed over a [doubtful](Explorer::doubtful) counterexample.
+    pub has_excused: bool,
+    /// True if it has dropped a message to end a forwarding loop.
+    pub has_cut_loop: bool,
+    /// The kinds of merges on which it relies.
+    pub merged_by: BTreeSet<Merge>,
 }
 
-/// A violation that new processes have shown again.
-pub struct Counterexample {
-    pub trace: Trace,
-    /// True if its steps do not fail when all clocks run at the same rate.
-    pub depends_on_clocks: bool,
+/// The reason why a counterexample proves no bug.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Excuse {
+    /// Its steps do not fail if all clocks run at the same rate.
+    ClockDrift,
+    /// The nodes converge if they get more time than a search gives them.
+    Horizon,
 }
 
 impl Explorer {
     /// Fails if the program cannot be started in virtual time.
     pub fn new(
         setup: WorldSetup,
-        budget: &Budget,
+        request: &ExploreRequest,
         interrupted: fn() -> bool,
     ) -> Result<Self, Failure> {
-        execute(&setup, NodeId(0), &[Input::Start], &interrupted).map_err(Failure::unavailable)?;
-
-        let restarts = if budget.crashes > 0 {
-            Restarts::ByFolder
-        } else {
-            Restarts::Never
+        let mut named = request.budget.timeouts.named.iter();
+        let rules = Rules {
+            has_crashes: request.budget.crashes > 0,
+            names_timers: named.any(|(name, _)| name != Programs::WAIT)
+                || Operations::of(setup.codec.name).final_read.is_some(),
+            merges: true,
+            may_ignore: request.reductions.moot,
+            may_rename: request.reductions.inert,
+            ..Rules::default()
         };
-        let names_timers = !budget.timeouts.named.is_empty()
-            || Operations::of(setup.codec.name).final_read.is_some();
+
+        let members = setup.config.members();
+        let pool = Arc::new(Pool::new(&setup.config, setup.seed, rules.has_crashes));
+        let start = History::new(members.node(NodeId(0))).then([&Input::Start]);
+        pool.execute(&start, &interrupted)
+            .map_err(Failure::unavailable)?;
+
+        let shared_pool = Arc::clone(&pool);
+        let execute = move |history: &History| {
+            if interrupted() {
+                return Err("interrupted".to_owned());
+            }
+            shared_pool.execute(history, &interrupted)
+        };
+        let executions = Arc::new(Executions::new(Box::new(execute), members));
+
         Ok(Self {
-            table: new_table(setup.clone(), restarts, names_timers, interrupted),
+            table: Table::new(&executions, rules),
             setup,
+            pool,
+            executions,
             uses_services: false,
+            opening: None,
+            doubtful: None,
+            shrunk: 0,
             interrupted,
         })
     }
 
     pub fn statistics(&self) -> Statistics {
-        self.table.statistics()
+        self.table.statistics(self.pool.worlds())
     }
 
     /// Returns why no search of this program can be trusted.
     pub fn halt(&self) -> Option<Halt> {
-        self.table.halt().filter(|_| !(self.interrupted)())
+        if (self.interrupted)() {
+            None
+        } else {
+            self.executions.known().halt.clone()
+        }
     }
 
-    /// Makes a search. It begins again if it has assumed too much about the program.
+    fn has_halted(&self) -> bool {
+        self.executions.known().halt.is_some()
+    }
+
+    /// Returns the first counterexample that depends on how a search treats time.
+    pub fn doubtful(&self) -> Option<&(Trace, Excuse)> {
+        self.doubtful.as_ref()
+    }
+
+    /// Returns whether no guess of an earlier search has been refuted since.
+    pub fn still_holds(&self, searched: &Searched) -> bool {
+        searched.merged_by.is_disjoint(&self.statistics().refuted)
+    }
+
+    /// Finds out how the program completes its first write.
+    pub fn find_opening(
+        &mut self,
+        request: &ExploreRequest,
+        watch: &mut Watch<'_>,
+    ) -> Option<Opening> {
+        let write = Operations::filled(
+            Operations::of(self.setup.codec.name).templates.first()?,
+            0,
+            1,
+        );
+        let table = Table::new(&self.executions, Rules::default());
+
+        for candidate in Opening::candidates(self.setup.config.members()) {
+            let run = single_run(request, candidate.with_write(&write));
+            let reached = self
+                .visit_states(&table, &run, &by_levels(), watch)
+                .ok()?
+                .details
+                .reached;
+            if reached.write {
+                self.opening = Some(Opening {
+                    reports_leaders: reached.leaders > 0,
+                    ..candidate
+                });
+                break;
+            }
+        }
+        self.opening
+    }
+
+    /// Makes a random run, and perhaps searches around its end. Returns the bounds that repeat it.
+    pub fn sample(
+        &mut self,
+        request: &ExploreRequest,
+        number: u64,
+        searches_around: bool,
+        watch: &mut Watch<'_>,
+    ) -> anyhow::Result<(Budget, Searched)> {
+        let members = self.setup.config.members();
+        let templates = Operations::of(self.setup.codec.name).templates;
+        let opening = self
+            .opening
+            .unwrap_or_else(|| Opening::candidates(members)[0]);
+
+        let mut run = single_run(
+            request,
+            opening.random_run(members, templates, self.setup.seed, number),
+        );
+        if searches_around {
+            run.budget.operations = vec![Vec::from_iter(templates.last().map(ToString::to_string))];
+            run.budget.timeouts = Timeouts::of(1);
+            run.budget.contacts = u8::try_from(members.count / 2).ok();
+            run.limits.states = Some(NEIGHBOURHOOD_STATES);
+        }
+
+        let table = Table::new(&self.executions, Rules::default());
+        let mut searched = self.visit_states(&table, &run, &by_levels(), watch)?;
+        self.conclude(&table, &mut searched, watch)?;
+        Ok((run.budget, searched))
+    }
+
+    /// Makes a search. It begins again if it has assumed too much about the program, or passes over a counterexample.
     pub fn search(
         &mut self,
         request: &ExploreRequest,
         options: &SearchOptions,
         watch: &mut Watch<'_>,
     ) -> anyhow::Result<Searched> {
+        let mut options = options.clone();
         loop {
-            let had_services = self.uses_services;
-            let result = self.visit_states(request, options.clone(), watch);
-            if self.uses_services != had_services {
+            if let Some(rules) = self.table.next_rules() {
+                self.table = Table::new(&self.executions, rules);
+                options.excused.clear();
+            }
+
+            let table = Arc::clone(&self.table);
+            let searched = self.visit_states(&table, request, &options, watch);
+            if table.next_rules().is_some() {
                 continue;
             }
 
-            let (found, details) = result?;
-            let searched = self.conclude(found, details)?;
-
-            // A restarted node may also depend on the time, on random numbers, or on files elsewhere.
-            let is_wrong_merge = self.halt().is_some_and(|halt| halt.cause == Cause::Merge);
-            if !is_wrong_merge
-                || self.table.restarts != Restarts::ByFolder
-                || searched.counterexample.is_some()
-            {
-                return Ok(searched);
+            let mut searched = searched?;
+            match self.conclude(&table, &mut searched, watch)? {
+                Some(Excuse::ClockDrift) if options.excused.len() < EXCUSED_MAX => {
+                    options.excused.extend(searched.details.violating_state)
+                }
+                None if table.next_rules().is_some() => {}
+                _ => return Ok(searched),
             }
-            self.table = new_table(
-                self.setup.clone(),
-                Restarts::ByHistory,
-                self.table.names_timers,
-                self.interrupted,
-            );
         }
     }
 
+    /// Runs the model checker on a table. It begins again when a node first asks a service.
     fn visit_states(
         &mut self,
+        table: &Arc<Table>,
         request: &ExploreRequest,
-        mut options: SearchOptions,
+        options: &SearchOptions,
         watch: &mut Watch<'_>,
-    ) -> Result<(Found, SearchDetails), Failure> {
-        let (budget, shared) = self.translate(&request.budget).map_err(Failure::usage)?;
-        let (nodes, shared) = (self.setup.config.nodes, Arc::new(shared));
-        let services = self.uses_services.then(|| NodeId::from_index(nodes));
-        options.programs = Some(Programs { services });
+    ) -> Result<Searched, Failure> {
+        let (budget, shared) = self
+            .translate(table, &request.budget)
+            .map_err(Failure::usage)?;
+        let shared = Arc::new(shared);
+        let mut options = options.clone();
+        options.programs = Some(self.programs(&request.budget));
 
         let config = Config {
-            nodes: nodes + usize::from(self.uses_services),
+            nodes: self.setup.config.nodes + usize::from(self.uses_services),
             shared: Some(Arc::clone(&shared)),
         };
         let model = self.setup.codec.workload().model;
@@ -167,22 +303,46 @@ impl Explorer {
             ..SearchConfig::of(Setup::of::<Member>(config, SyncMode::Immediate), budget)
         };
 
-        let uses_services = || shared.uses_services.load(Ordering::Relaxed);
+        let lacks_services = || shared.uses_services.load(Ordering::Relaxed) != self.uses_services;
         let result = explore_with(search, &options, &mut |progress| {
-            let is_void = self.table.halt().is_some() || uses_services() != self.uses_services;
-            watch(progress, self.statistics().executions).or(is_void.then(String::new))
+            let is_void = self.has_halted() || table.next_rules().is_some() || lacks_services();
+            let executions = self.executions.known().executions;
+            watch(progress, executions).or(is_void.then(String::new))
         });
-        self.uses_services = uses_services();
+        if lacks_services() {
+            self.uses_services = true;
+            return self.visit_states(table, request, &options, watch);
+        }
 
         // The operations were checked before, and the search has other names for the nodes.
-        result.map_err(|_| match self.halt().map(|halt| halt.cause) {
+        let (found, details) = result.map_err(|_| match self.halt().map(|halt| halt.cause) {
             Some(Cause::Failure(why)) => Failure::unavailable(why),
             _ => Failure::usage("cannot take the steps of --begin: a node has no timer to fire, or the messages never end"),
+        })?;
+        Ok(Searched {
+            found,
+            details,
+            counterexample: None,
+            has_excused: !options.excused.is_empty(),
+            has_cut_loop: shared.has_cut_loop.load(Ordering::Relaxed),
+            merged_by: table.statistics(0).merged_by,
         })
     }
 
+    fn programs(&self, budget: &Budget) -> Programs {
+        let opening = self
+            .opening
+            .filter(|it| !it.reports_leaders && budget.begin.starts_with(&it.election()));
+        Programs {
+            services: self
+                .uses_services
+                .then(|| NodeId::from_index(self.setup.config.nodes)),
+            first_leader: opening.and_then(|it| it.leader()),
+        }
+    }
+
     /// Checks the operations of a budget, and returns it in the terms of the search.
-    fn translate(&self, budget: &Budget) -> Result<(Budget, Shared), String> {
+    fn translate(&self, table: &Arc<Table>, budget: &Budget) -> Result<(Budget, Shared), String> {
         let members = self.setup.config.members();
         let operations = Operations::of(self.setup.codec.name);
         let calls = budget
@@ -191,77 +351,98 @@ impl Explorer {
             .map(|client| client.iter().map(|text| operations.parse(text)).collect());
         let mut calls: Vec<Vec<_>> = calls.collect::<Result<_, _>>()?;
 
-        let mut begin = Vec::new();
-        for step in &budget.begin {
-            let mut words = step.trim().splitn(3, ' ');
-            match (
-                words.next(),
-                words.next().and_then(|name| members.named(name)),
-                words.next(),
-            ) {
-                (Some("fire"), Some(node), None) => begin.push(format!("fire {}", node.id)),
-                (Some("invoke"), Some(node), Some(text)) => {
-                    begin.push(format!("invoke c{}→{} #1 {text}", calls.len(), node.id));
-                    calls.push(vec![operations.parse(text)?]);
-                }
-                _ => {
-                    return Err(format!(
-                        "`{step}` is not a step for --begin; expected `fire n0` or `invoke n0 OPERATION`"
-                    ));
-                }
-            }
-        }
-
         let budget = Budget {
-            begin,
+            begin: beginnings::translate(&budget.begin, members, &operations, &mut calls)?,
             actors: Some(budget.actors.unwrap_or(members.count).min(members.count)),
             finally: operations.final_read.map(str::to_owned),
             ..budget.clone()
         };
         let shared = Shared {
             setup: self.setup.clone(),
-            table: Arc::clone(&self.table),
+            table: Arc::clone(table),
             calls,
             final_read: operations.final_read.and_then(call_of),
             uses_services: self.uses_services.into(),
+            may_wait: waits_of(&budget.timeouts) != Some(0),
+            has_cut_loop: false.into(),
         };
         Ok((budget, shared))
     }
 
-    /// Confirms a violation, or checks the merges of a complete search.
-    fn conclude(&self, mut found: Found, details: SearchDetails) -> anyhow::Result<Searched> {
-        let mut counterexample = None;
+    /// Confirms a violation, or checks the merges of a complete search. Returns the excuse of a doubtful violation.
+    fn conclude(
+        &mut self,
+        table: &Table,
+        searched: &mut Searched,
+        watch: &mut Watch<'_>,
+    ) -> anyhow::Result<Option<Excuse>> {
+        let found = &mut searched.found;
         if let Some(path) = found.counterexample.take() {
-            let trace = confirm::confirm(self.setup.clone(), &path.steps, &self.table);
-            counterexample = trace.map(|trace| self.examine(&trace)).transpose()?;
+            if let Some(trace) = confirm::confirm(self.setup.clone(), &path.steps, table) {
+                let (trace, excuse) = self.examine(trace, &path)?;
+                searched.has_excused |= excuse.is_some();
+                match excuse {
+                    Some(excuse) => _ = self.doubtful.get_or_insert((trace, excuse)),
+                    None => searched.counterexample = Some(trace),
+                }
+                return Ok(excuse);
+            }
             let why = format!(
                 "new processes did not repeat a violation of {}",
                 path.violated
             );
-            found.cut = counterexample.is_none().then_some(Cut::Misfit(why));
+            found.cut = Some(Cut::Misfit(why));
         } else if found.cut.is_none() {
-            self.table.check_merges();
-            found.cut = gap(true, &found.unanswered).or_else(|| gap(found.has_judged(), &[]));
+            let mut why = None;
+            table.check_merges(&mut || {
+                // The watcher would sleep, as it does while other threads search.
+                std::thread::current().unpark();
+                why = watch(&found.progress, self.statistics().executions);
+                why.is_some()
+            });
+            found.cut = why
+                .map(Cut::Stopped)
+                .or(gap(true, &found.unanswered))
+                .or(gap(found.has_judged(), &[]));
         }
 
-        if counterexample.is_none() && self.table.halt().is_some() {
+        if self.has_halted() {
             found.cut = Some(Cut::Stopped("the search was interrupted".to_owned()));
         }
-        Ok(Searched {
-            found,
-            details,
-            counterexample,
-        })
+        Ok(None)
     }
 
-    fn examine(&self, trace: &Trace) -> anyhow::Result<Counterexample> {
+    /// Shrinks a counterexample, and finds out whether it proves a bug.
+    fn examine(
+        &mut self,
+        trace: Trace,
+        path: &SearchPath,
+    ) -> anyhow::Result<(Trace, Option<Excuse>)> {
+        let final_read = Operations::of(self.setup.codec.name)
+            .final_read
+            .and_then(call_of);
+        if final_read
+            .is_some_and(|read| timing::depends_on_horizon(&self.setup, &path.steps, &read))
+        {
+            return Ok((trace, Some(Excuse::Horizon)));
+        }
+
+        let needs_drift = timing::depends_on_clocks(&trace, &self.setup)?;
+        if needs_drift && self.shrunk >= SHRUNK_MAX {
+            return Ok((trace, Some(Excuse::ClockDrift)));
+        }
+
         let began = now();
         let stop = || (self.interrupted)() || began.elapsed() > SHRINK_TIME;
-        let trace = shrink(trace, self.setup.folder.clone(), &stop)?.trace;
+        let shrunk = shrink(&trace, self.setup.folder.clone(), &stop)?.trace;
+        self.shrunk += 1;
 
-        Ok(Counterexample {
-            depends_on_clocks: confirm::depends_on_clocks(&trace, &self.setup)?,
-            trace,
+        Ok(if !timing::depends_on_clocks(&shrunk, &self.setup)? {
+            (shrunk, None)
+        } else if needs_drift {
+            (shrunk, Some(Excuse::ClockDrift))
+        } else {
+            (trace, None)
         })
     }
 }
@@ -272,23 +453,32 @@ impl Drop for Explorer {
     }
 }
 
-fn new_table(
-    setup: WorldSetup,
-    restarts: Restarts,
-    names_timers: bool,
-    interrupted: fn() -> bool,
-) -> Arc<Table> {
-    let members = setup.config.members();
-    let execute = move |node, inputs: &[Input]| {
-        if interrupted() {
-            return Err("interrupted".to_owned());
-        }
-        execute(&setup, node, inputs, &interrupted)
-    };
-    Arc::new(Table::new(
-        Box::new(execute),
-        members,
-        restarts,
-        names_timers,
-    ))
+/// Returns the number of waits that these timeouts allow; `None` for any number.
+pub fn waits_of(timeouts: &Timeouts) -> Option<u8> {
+    let named = timeouts
+        .named
+        .iter()
+        .find(|(name, _)| name == Programs::WAIT);
+    named.map_or(Some(0), |(_, count)| *count)
+}
+
+/// Returns a search that only takes these steps.
+fn single_run(request: &ExploreRequest, begin: Vec<String>) -> ExploreRequest {
+    ExploreRequest {
+        budget: Budget {
+            begin,
+            timeouts: Timeouts::of(0),
+            grain: Atomicity::Exchanges,
+            ..Budget::default()
+        },
+        strategy: Strategy::BreadthFirst,
+        ..request.clone()
+    }
+}
+
+/// Returns the options of a search that stops exactly at its limit of states.
+fn by_levels() -> SearchOptions {
+    let mut options = SearchOptions::default();
+    options.by_levels = true;
+    options
 }

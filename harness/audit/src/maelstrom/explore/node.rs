@@ -4,11 +4,13 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::{Property, PropertyInfo, StepContext, Violation};
 use tribunal_engine::plan::generator::Call;
-use tribunal_histories::{Kind, MessageView, NodeId, Value, View};
+use tribunal_exploration::Programs;
+use tribunal_histories::{Kind, MessageView, NodeId, Role, Value, View};
 use tribunal_protocols::contract::{
     self, Configuration, Context, Durable, Node, Reply, TimerRange,
 };
@@ -19,11 +21,12 @@ use super::super::message::{BodyHeader, Endpoint};
 use super::super::script::SUBJECT;
 use super::super::service::Services;
 use super::super::setup::WorldSetup;
-use super::super::solo::{HORIZON, Input, Wire};
+use super::super::solo::{HORIZON, Input, WAITS_MAX, Wire};
 use super::super::violation::PROTOCOL;
 use super::super::world::{read_reply, request_body};
 use super::effects::NAME_MAX;
 use super::operations::Request;
+use super::relays::Relays;
 use super::table::{StateId, Table};
 
 /// What the nodes of one search share.
@@ -35,6 +38,10 @@ pub(super) struct Shared {
     pub(super) final_read: Option<Call>,
     /// Set once a node has asked a service.
     pub(super) uses_services: AtomicBool,
+    /// True if the budget has waits.
+    pub(super) may_wait: bool,
+    /// Set once a message was dropped to end a forwarding loop.
+    pub(super) has_cut_loop: AtomicBool,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -147,14 +154,34 @@ pub(super) enum Member {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Program {
     state: StateId,
-    timer: Option<Timer>,
+    timer: Option<(Timer, Duration)>,
+    may_wait: bool,
     term: u64,
     is_ready: bool,
+    leads: bool,
     violates_protocol: bool,
+    relays: Relays,
 }
 
 impl Program {
     fn take(&mut self, input: &Input, cx: &mut Context<'_, Member>) {
+        let wait = Timer::named(Programs::WAIT);
+        cx.cancel_timer(wait);
+        if let Some((timer, _)) = self.timer {
+            cx.cancel_timer(timer);
+        }
+
+        self.follow_table(input, cx);
+
+        if let Some((timer, after)) = self.timer {
+            cx.set_timer(timer, TimerRange::exactly(after.as_micros() as u64));
+        }
+        if self.may_wait {
+            cx.set_timer_to_choose(wait, TimerRange::exactly(0), WAITS_MAX);
+        }
+    }
+
+    fn follow_table(&mut self, input: &Input, cx: &mut Context<'_, Member>) {
         // Until a node has answered `init`, it gets only the replies to its own requests.
         let is_early =
             |wire: &Wire| !self.is_ready && BodyHeader::of(&wire.body).in_reply_to.is_none();
@@ -163,27 +190,32 @@ impl Program {
         }
 
         let shared = cx.config().shared();
-        let node = shared.setup.config.members().node(cx.me());
-        let Some((next, effects)) = shared.table.step(node, self.state, input) else {
+        let Some((next, effects)) = shared.table.step(self.state, input) else {
             return;
         };
-        (self.state, self.term, self.is_ready) = (next.id, next.term, next.is_ready);
+        self.state = next.id;
+        self.term = next.term;
+        self.leads = next.leads;
+        self.is_ready = next.is_ready;
         self.violates_protocol = effects.is_violation;
+        self.timer = next.timer.map(|(name, after)| (Timer::named(&name), after));
+        self.may_wait =
+            shared.may_wait && self.timer.is_some() && !matches!(input, Input::Approach(_));
 
-        if let Some(killed) = next.killed.filter(|it| cx.durable().0 != Some(*it)) {
-            cx.write(killed);
+        if let Some((killed, _)) = shared.table.step(next.id, &Input::Kill)
+            && cx.durable().0 != Some(killed.id)
+        {
+            cx.write(killed.id);
         }
         effects.events.iter().for_each(|event| cx.emit(*event));
-        for wire in effects.sent.iter().filter(|_| !effects.is_violation) {
-            self.violates_protocol |= !send(wire.clone(), cx);
-        }
 
-        if let Some(timer) = self.timer.take() {
-            cx.cancel_timer(timer);
-        }
-        if let Some((name, after)) = next.timer {
-            let timer = *self.timer.insert(Timer::named(&name));
-            cx.set_timer(timer, TimerRange::exactly(after.as_micros() as u64));
+        // No message may be lost while nodes converge.
+        if shared.final_read.is_none() && self.relays.is_loop(input, &effects.sent) {
+            shared.has_cut_loop.store(true, Ordering::Relaxed);
+        } else if !effects.is_violation {
+            for wire in &effects.sent {
+                self.violates_protocol |= !send(wire.clone(), cx);
+            }
         }
     }
 }
@@ -292,6 +324,7 @@ impl Node for Member {
     }
 
     fn step(&mut self, input: contract::Input<Self>, cx: &mut Context<'_, Self>) {
+        let mut timeout = Input::Timeout;
         let (message, choice) = match input {
             contract::Input::Message { message, .. } => (Some(message), None),
             contract::Input::Request {
@@ -305,14 +338,17 @@ impl Node for Member {
                     None,
                 )
             }
-            contract::Input::Timer { choice, .. } => (None, Some(choice)),
+            contract::Input::Timer { timer, choice } => {
+                if timer == Timer::named(Programs::WAIT) {
+                    timeout = Input::Approach(choice as usize);
+                }
+                (None, Some(choice))
+            }
             contract::Input::Synced => return,
         };
 
         match self {
-            Self::Program(program) => {
-                program.take(&message.map_or(Input::Timeout, Input::Deliver), cx)
-            }
+            Self::Program(program) => program.take(&message.map_or(timeout, Input::Deliver), cx),
             Self::Services(services, waiting) => {
                 waiting.extend(message);
                 serve(services, waiting, choice, cx);
@@ -324,6 +360,11 @@ impl Node for Member {
         match self {
             Self::Program(program) => View {
                 term: program.term,
+                role: if program.leads {
+                    Role::Leader
+                } else {
+                    Role::Follower
+                },
                 ..View::default()
             },
             Self::Services(..) => View::default(),

@@ -18,6 +18,9 @@ pub struct Operations {
     pub defaults: &'static [&'static [&'static str]],
     /// The read that checks convergence, if the workload is eventually consistent.
     pub final_read: Option<&'static str>,
+    /// The operations of random runs, if the workload has such runs. The first one writes, and the last one reads. `NEW`
+    /// stands for a value that was never written, and `OLD` for a recent one.
+    pub templates: &'static [&'static str],
 }
 
 impl Operations {
@@ -66,10 +69,27 @@ impl Operations {
             "kafka" => Some("final-poll"),
             _ => None,
         };
+        let templates: &[&str] = match workload {
+            "lin-kv" => &["write x NEW", "cas x OLD NEW", "read x"],
+            "txn-list-append" => &[
+                "txn r 1, append 1 NEW",
+                "txn r 1, append 2 NEW",
+                "txn r 1, r 2",
+            ],
+            "txn-rw-register" => &["txn r 1, w 1 NEW", "txn r 1, w 2 NEW", "txn r 1, r 2"],
+            _ => &[],
+        };
         Self {
+            templates,
             defaults,
             final_read,
         }
+    }
+
+    pub(super) fn filled(template: &str, old: usize, new: usize) -> String {
+        template
+            .replace("OLD", &old.to_string())
+            .replace("NEW", &new.to_string())
     }
 
     /// Parses an operation of this workload.

@@ -1,5 +1,5 @@
-//! The first program in the world of a [single node](super::super::solo). It gives the node its inputs, and prints the
-//! outputs as JSON.
+//! The first program in the world of a [single node](super::super::solo). It asks the world's caller for inputs, gives
+//! them to the node, and reports the outputs with its next question.
 
 #![expect(
     clippy::disallowed_methods,
@@ -7,7 +7,8 @@
 )]
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
+use std::iter::successors;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -20,7 +21,7 @@ use super::super::codec::WorkloadCodec;
 use super::super::members::Node;
 use super::super::process::{LINES_MAX, START, wait_for};
 use super::super::setup::WorldSetup;
-use super::super::solo::{HORIZON, INPUTS_FILE, Input, JOB_FILE, Job, Output, Wire, printed_state};
+use super::super::solo::{HORIZON, Input, JOB_FILE, Job, Output, Wire, printed_state};
 use super::super::violation::NodeProblem;
 use super::{EarlyEnd, MaelstromWorld};
 use crate::Time;
@@ -38,6 +39,12 @@ const STDERR_MAX: usize = 16 << 20;
 /// The first interval at which a waiting node is examined. Later ones are half of the time so far.
 const FIRST_INTERVAL: Duration = Duration::from_millis(1);
 
+/// A wait ends this long before its deadline, so that the node can handle a few inputs first.
+const MARGIN: Duration = Duration::from_millis(1);
+
+/// A node that wakes sooner than this without acting is taken to poll.
+const SLEEP_MIN: Duration = Duration::from_millis(20);
+
 /// The nodes' clocks differ by multiples of this. Equal clocks would make timestamps collide.
 const CLOCK_OFFSET: Duration = Duration::from_micros(7_919);
 
@@ -51,29 +58,27 @@ struct Driver {
     state: Option<String>,
     /// True if one of its threads is in a loop without system calls.
     spins: bool,
+    /// The fields of the next [`Output`] with these names.
+    waits: Vec<Duration>,
+    longest_sleep: Duration,
+    digests_folder: bool,
 }
 
-/// Runs as the driver.
+/// Runs as the driver, until the caller ends the world.
 pub fn run_driver() -> Result<()> {
-    let outputs = drive().map_err(|error| format!("{error:#}"));
-    Ok(io::stdout().write_all(&serde_json::to_vec(&outputs)?)?)
-}
-
-fn drive() -> Result<Vec<Output>> {
-    let read = |name| {
-        fs::read(Path::new(FOLDER).join(name))
-            .context("the driver is started by `tribunal explore`")
-    };
-    let job: Job = serde_json::from_slice(&read(JOB_FILE)?)?;
+    let job = fs::read(Path::new(FOLDER).join(JOB_FILE))
+        .context("the driver is started by `tribunal explore`")?;
+    let job: Job = serde_json::from_slice(&job)?;
     std::thread::sleep(CLOCK_OFFSET * job.node as u32);
 
     let mut driver = Driver::new(&job)?;
     let mut outputs = driver.take_all(&job.inputs)?;
     hosts::begin()?;
 
-    let inputs: Vec<Input> = serde_json::from_slice(&read(INPUTS_FILE)?)?;
-    outputs.extend(driver.take_all(&inputs)?);
-    Ok(outputs)
+    loop {
+        let inputs: Vec<Input> = serde_json::from_slice(&hosts::ask(outputs)?)?;
+        outputs = driver.take_all(&inputs)?;
+    }
 }
 
 impl Driver {
@@ -94,26 +99,23 @@ impl Driver {
             log: Vec::new(),
             state: None,
             spins: false,
+            waits: Vec::new(),
+            longest_sleep: Duration::ZERO,
+            digests_folder: job.digests_folder,
         })
     }
 
-    fn take_all(&mut self, inputs: &[Input]) -> Result<Vec<Output>> {
-        let mut outputs = Vec::new();
-        for input in inputs {
-            if self.world.end.is_some() {
-                break;
-            }
-
+    /// Returns the JSON of the outputs, or of the reason why the node cannot be run.
+    fn take_all(&mut self, inputs: &[Input]) -> serde_json::Result<String> {
+        let outputs = inputs.iter().map(|input| {
             let began = Instant::now();
-            self.take(input)?;
-            let mut output = self.output(began.elapsed())?;
-            if outputs.len() + 2 >= inputs.len() {
-                output.folder =
-                    folder_digest(&self.world.setup.folder.join(self.node.to_string())).ok();
+            if self.world.end.is_none() {
+                self.take(input)?;
             }
-            outputs.push(output);
-        }
-        Ok(outputs)
+            self.output(began.elapsed())
+        });
+        let outputs: Result<Vec<_>> = outputs.collect();
+        serde_json::to_string(&outputs.map_err(|error| format!("{error:#}")))
     }
 
     fn take(&mut self, input: &Input) -> Result<()> {
@@ -142,7 +144,8 @@ impl Driver {
                     self.world.blame(node, problem);
                 }
             }
-            Input::Timeout => _ = self.run_until(HORIZON, |it| it.has_acted())?,
+            Input::Timeout => self.time_out()?,
+            Input::Approach(_) => bail!("the length of a wait is missing"),
             Input::Wait(time) => _ = self.run_until(*time, |_| false)?,
         }
 
@@ -171,6 +174,61 @@ impl Driver {
             || printed_state(&log).is_some_and(|state| Some(state) != self.state.as_deref())
     }
 
+    /// Lets time pass until the node acts or reaches the horizon, and notes its deadlines.
+    fn time_out(&mut self) -> Result<()> {
+        let began = Instant::now();
+        let mut deadlines = Vec::new();
+        let mut woke_at = Duration::ZERO;
+
+        loop {
+            let polled_at = began.elapsed();
+            self.settle()?;
+            if self.world.end.is_some() || self.has_acted() {
+                // A message ends the wait at once, whereas a line of the log is noticed later.
+                deadlines.push(if self.world.sent.is_empty() {
+                    woke_at
+                } else {
+                    polled_at
+                });
+                break;
+            }
+
+            let idle_at = began.elapsed();
+            if idle_at >= HORIZON {
+                break;
+            }
+
+            let has_deadline = hosts::await_deadline(HORIZON - idle_at)?;
+            woke_at = if has_deadline {
+                began.elapsed()
+            } else {
+                HORIZON
+            };
+            self.longest_sleep = self.longest_sleep.max(woke_at - idle_at);
+            let mut until = HORIZON;
+            if has_deadline {
+                if deadlines.is_empty() && woke_at - idle_at >= SLEEP_MIN {
+                    deadlines.push(woke_at);
+                }
+                let mut polls = successors(Some(idle_at), |at| Some(*at + interval_after(*at)));
+                until = polls
+                    .find(|at| *at > woke_at)
+                    .map_or(HORIZON, |at| at.min(HORIZON));
+            }
+            wait_for(
+                self.world.processes().map(|it| &*it),
+                until.saturating_sub(began.elapsed()),
+            );
+        }
+
+        deadlines.dedup_by(|later, earlier| *later < *earlier + MARGIN);
+        self.waits = deadlines
+            .iter()
+            .filter_map(|at| at.checked_sub(MARGIN))
+            .collect();
+        Ok(())
+    }
+
     /// Lets time pass until the node is idle and a condition holds. Returns false if the limit comes first.
     fn run_until(&mut self, limit: Duration, is_done: impl Fn(&mut Self) -> bool) -> Result<bool> {
         let began = Instant::now();
@@ -184,7 +242,7 @@ impl Driver {
             if elapsed >= limit {
                 return Ok(false);
             }
-            let interval = (elapsed / 2).max(FIRST_INTERVAL).min(limit - elapsed);
+            let interval = interval_after(elapsed).min(limit - elapsed);
             wait_for(self.world.processes().map(|it| &*it), interval);
         }
     }
@@ -248,6 +306,13 @@ impl Driver {
             _ => None,
         };
 
+        let folder = self.world.setup.folder.join(self.node.to_string());
+        let folder = if self.digests_folder {
+            folder_digest(&folder).ok()
+        } else {
+            None
+        };
+
         // The order of different links means nothing, and may come from a hash table.
         self.world.sent.clear();
         Ok(Output {
@@ -258,10 +323,16 @@ impl Driver {
             stderr,
             elapsed,
             is_ready: self.world.is_ready(self.node),
-            folder: None,
+            waits: std::mem::take(&mut self.waits),
+            longest_sleep: std::mem::take(&mut self.longest_sleep),
+            folder,
             violation,
         })
     }
+}
+
+fn interval_after(elapsed: Duration) -> Duration {
+    (elapsed / 2).max(FIRST_INTERVAL)
 }
 
 fn folder_digest(folder: &Path) -> io::Result<u64> {

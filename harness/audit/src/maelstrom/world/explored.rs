@@ -1,40 +1,39 @@
-//! The nodes of a trace that `explore` has found. They have no lasting process: for each step, the node
-//! [runs alone](super::super::solo) with all its inputs so far.
+//! The nodes of a trace that `explore` has found. Each [runs alone](super::super::solo), and only for histories that are
+//! new to the trace and its shrunk versions.
 
 use std::fs::File;
 use std::io::Write;
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use tribunal_histories::fingerprint;
-
 use super::super::members::Node;
-use super::super::solo::{Input, Output, execute};
+use super::super::solo::{History, Input, Output, Pool};
 use super::nodes::Progress;
 use super::{EarlyEnd, MaelstromWorld};
 
 #[derive(Debug, Default)]
 pub(super) struct ExploredNode {
-    inputs: Vec<Input>,
+    history: Option<History>,
     /// The common time of its last step. A node may have started at any time, so this is unknown until its next step.
     time: Option<Duration>,
 }
 
 impl ExploredNode {
     pub(super) fn is_up(&self) -> bool {
-        self.inputs
-            .last()
+        self.history
+            .as_ref()
+            .and_then(|history| history.inputs().last())
             .is_some_and(|input| *input != Input::Kill)
     }
 }
 
 impl MaelstromWorld {
-    pub(in super::super) fn inputs_of(&self, node: Node) -> &[Input] {
-        &self.programs[node.index()].explored.inputs
+    pub(in super::super) fn history_of(&self, node: Node) -> Option<&History> {
+        self.programs[node.index()].explored.history.as_ref()
     }
 
     /// Gives a node an input. With a common time, its clock catches up before it gets a message.
-    pub(super) fn run_alone(&mut self, node: Node, input: Input) {
+    pub(in super::super) fn run_alone(&mut self, node: Node, input: Input) {
         let (now, before) = (self.common_time, self.programs[node.index()].explored.time);
         if let (Input::Deliver(_), Some(now), Some(before)) = (&input, now, before)
             && now > before
@@ -45,7 +44,7 @@ impl MaelstromWorld {
         let elapsed = self.apply(node, input.clone());
         let after = match input {
             Input::Start | Input::Kill => None,
-            Input::Timeout => before.map(|time| time + elapsed).or(now),
+            Input::Timeout | Input::Approach(_) => before.map(|time| time + elapsed).or(now),
             Input::Deliver(_) | Input::Wait(_) => now,
         };
         self.programs[node.index()].explored.time = after;
@@ -58,7 +57,11 @@ impl MaelstromWorld {
 
     /// Adds the output of one more input to the world, and returns how long the node took.
     fn apply(&mut self, node: Node, input: Input) -> Duration {
-        self.programs[node.index()].explored.inputs.push(input);
+        let history = &mut self.programs[node.index()].explored.history;
+        history
+            .get_or_insert_with(|| History::new(node))
+            .push(input);
+
         let output = self.last_output(node).unwrap_or_else(|why| {
             self.fail(why);
             Output::default()
@@ -88,23 +91,19 @@ impl MaelstromWorld {
         output.elapsed
     }
 
-    fn last_output(&self, node: Node) -> Result<Output, String> {
-        let known = || {
-            self.setup
-                .executions
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
-        let inputs = self.inputs_of(node);
-        let key = fingerprint(&(node.index(), inputs));
-        if let Some(output) = known().get(&key) {
+    pub(in super::super) fn last_output(&self, node: Node) -> Result<Output, String> {
+        let setup = &self.setup;
+        let known = || setup.outputs.lock().unwrap_or_else(PoisonError::into_inner);
+        let history = self.history_of(node).ok_or("the node has not started")?;
+        if let Some(output) = known().get(&history.key()) {
             return Ok(output.clone());
         }
 
-        let output = execute(&self.setup, node.id, inputs, &|| false)?
-            .pop()
-            .unwrap_or_default();
-        known().insert(key, output.clone());
+        let pool = setup
+            .pool
+            .get_or_init(|| Pool::new(&setup.config, setup.seed, false));
+        let output = pool.execute(history, &|| false)?.pop().unwrap_or_default();
+        known().insert(history.key(), output.clone());
         Ok(output)
     }
 }

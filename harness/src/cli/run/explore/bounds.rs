@@ -1,7 +1,7 @@
 //! Bounds of a search, as they are written on the command line and shown in reports.
 
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Reductions, Timeouts};
+use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Programs, Reductions, Timeouts};
 use tribunal_simulator::explore::{ExploreRequest, describe_clients};
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
@@ -121,11 +121,14 @@ pub(super) fn describe(budget: &Budget) -> String {
         None => format!("unlimited {noun}s"),
     };
     let Timeouts { named, others } = &budget.timeouts;
-    for (kind, count) in named {
+    let (waits, named): (Vec<_>, Vec<_>) =
+        named.iter().partition(|(kind, _)| kind == Programs::WAIT);
+    for (kind, count) in &named {
         parts.push(timeouts(*count, &format!("{kind} timeout")));
     }
     let other = if named.is_empty() { "" } else { "other " };
     parts.push(timeouts(*others, &format!("{other}timeout")));
+    parts.extend(waits.iter().map(|(kind, count)| timeouts(*count, kind)));
 
     let plural = if budget.crashes == 1 { "" } else { "es" };
     let within = if budget.crash_within_steps {

@@ -10,7 +10,7 @@ use tribunal_report::explain::labelled;
 use tribunal_report::{Checked, Fact, Report};
 
 use super::searched::FinishedSearch;
-use super::{bounds, scope};
+use super::{bounds, reached, scope};
 use crate::cli::shown_name;
 
 /// Adds the bounds, the size and the coverage of a search to a report.
@@ -29,8 +29,10 @@ pub(super) fn describe(searched: &FinishedSearch, report: &mut Report<'_>) {
     report.add_fact("ran", ran(searched));
     report.add_fact("covered", covered);
     if explored.counterexample.is_none() {
+        report.add_fact("reached", reached::describe(searched.details.reached));
         report.facts.extend(searched.scope.facts());
     }
+    report.facts.extend(workers(searched));
     if let Some(folder) = checkpoint_folder(searched) {
         let start = match searched.details.resumed_from {
             Some(states) => format!("resumed at {}", counted(states as u64, "state")),
@@ -93,6 +95,20 @@ pub(super) fn checkpoint_folder(searched: &FinishedSearch) -> Option<&Path> {
     storage.checkpoint_every.map(|_| &*storage.folder)
 }
 
+/// Says how evenly the workers have shared a search.
+fn workers(searched: &FinishedSearch) -> Option<Fact> {
+    let shares = &searched.details.workers;
+    let busiest = shares.iter().map(|it| it.generated).max()?;
+    let percent = 100.0 * busiest as f64 / searched.explored.progress.generated.max(1) as f64;
+    Some(Fact::new(
+        "workers",
+        format!(
+            "{}; the busiest generated {percent:.0}% of the states",
+            shares.len()
+        ),
+    ))
+}
+
 /// States what a check for fair cycles has assumed and, if it found none, what it has covered.
 fn fairness(searched: &FinishedSearch) -> Vec<Fact> {
     let (Some(fairness), Some(operation)) =
@@ -126,6 +142,7 @@ fn statistics(searched: &FinishedSearch) -> Vec<Fact> {
     let engine = match searched.details.engine {
         Engine::Stateright => "stateright",
         Engine::LevelsOnDisk => "Tribunal's own search, on disk",
+        Engine::Workers => "Tribunal's own search, on timely dataflow",
         Engine::RandomWalks => "random walks",
         _ => "Tribunal's own search",
     };

@@ -46,6 +46,10 @@ const HELP: Help = Help {
             "a long search that survives interruptions",
         ),
         (
+            "tribunal explore raft --search 4-terms --worker 0 --peers a:7400,b:7400",
+            "one search on the machines a and b",
+        ),
+        (
             "tribunal explore raft --terms 2 --grain exchanges --client 'write x 1'",
             "your own bounds",
         ),
@@ -105,7 +109,8 @@ pub(crate) struct Args {
     #[arg(allow_hyphen_values = true)]
     pub(super) properties: Vec<String>,
 
-    /// With `operations`, pass even if an operation was never answered, or a named property never exercised
+    /// With `operations`, pass even if an operation was never answered, or a named property never exercised. With `leaders`,
+    /// pass even if a program never elected a second leader
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) accept_untested: Vec<Topic>,
 
@@ -123,11 +128,12 @@ pub(crate) struct Args {
     )]
     pub(super) fairness: Option<Assumption>,
 
-    /// Also search around this many rare states that guided simulation reaches [default: 100 without bounds, else 0]
+    /// Also search around this many states that guided simulation, or random runs of a program, reach [default: 0 with
+    /// bounds; otherwise 100, or for a program a share of the time]
     #[arg(long, value_name = "N", conflicts_with_all = ["all_searches", "serve", "shard"])]
     pub(super) deep_states: Option<usize>,
 
-    /// State-space reductions, which never change the verdict: `all`, `none`, a list of nodes, absorb, moot, inert,
+    /// State-space reductions: `all`, `none`, a list of nodes, absorb, moot, inert,
     /// history and order, or `-NAME` for all except that one
     #[arg(long, value_name = "NAMES", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
     pub(super) reduce: Reductions,
@@ -154,7 +160,7 @@ pub(crate) struct Args {
     /// Stop after this much wall time [default: 2m per search]
     ///
     /// Unless bounds, --search or --near select one search, the bounds of the recommended searches are widened step by
-    /// step until the time is over. A search with --checkpoint or --shard has no limit by default.
+    /// step until the time is over. A search with --checkpoint, --worker or --shard has no limit by default.
     #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
     pub(super) budget: Option<Duration>,
 
@@ -237,7 +243,8 @@ pub(super) struct Bounds {
     #[arg(long, aliases = ["ballots", "epochs"], value_name = "N")]
     pub(super) terms: Option<u64>,
 
-    /// Maximum timers that fire, in total or by kind: `2`, `any`, `election=3,heartbeat=any,0`
+    /// Maximum timers that fire, in total or by kind: `2`, `any`, `election=3,heartbeat=any,0`. For a program, the kind
+    /// `wait` lets time pass until just before a deadline, once by default
     #[arg(long, value_name = "N", default_value = "2", value_parser = bounds::timeouts)]
     pub(super) timeouts: Timeouts,
 
@@ -293,7 +300,8 @@ pub(super) struct Bounds {
     pub(super) silent_start: bool,
 
     /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. A program
-    /// takes `fire n0` and `invoke n0 write x 1`. Repeat the flag for more steps. They count only towards --terms
+    /// takes `fire n0`, `invoke n0 write x 1`, `isolate n0` and `heal`. Repeat the flag for more steps.
+    /// They count only towards --terms
     #[arg(long, value_name = "STEP")]
     pub(super) begin: Vec<String>,
 

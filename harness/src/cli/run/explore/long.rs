@@ -1,9 +1,10 @@
-//! Searches that take a night or many machines: their checkpoints, their files, and their shards.
+//! Searches that take a night or many machines: their checkpoints, their files, their workers and their shards.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tribunal_exploration::{SearchOptions, Shard, Storage};
+use tribunal_exploration::{SearchOptions, Shard, Storage, Workers};
+use tribunal_histories::SortedSet;
 
 use super::flags::{Args, SearchOrder};
 use crate::cli::plan::values::seconds;
@@ -11,6 +12,9 @@ use crate::cli::{Failure, protocol_named};
 
 /// The file in a shard's run folder from which `tribunal campaign` merges the verdict.
 pub(crate) const SHARD_FILE: &str = "shard.json";
+
+/// The most workers of a search. Each has a connection and two threads for every other.
+pub(crate) const WORKERS_MAX: usize = 256;
 
 // The flags of a long search.
 #[derive(Clone, Debug, clap::Args)]
@@ -28,7 +32,18 @@ pub(super) struct LongSearch {
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = seconds, requires = "checkpoint")]
     checkpoint_every: Duration,
 
-    /// Make only one of N parts of the search, from 0/N on. `tribunal campaign` runs and merges all of them
+    /// Search together with other processes, as the one with this number in --peers, from 0 on. Checkpoints are then
+    /// written after each level
+    #[arg(long, value_name = "I", requires = "peers")]
+    #[arg(conflicts_with_all = ["all_searches", "serve", "shard", "near", "deep_states", "checkpoint_every"])]
+    worker: Option<usize>,
+
+    /// The addresses of all workers, comma-separated. Each listens only on its own. They need a trusted network
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = peer, requires = "worker")]
+    peers: Vec<String>,
+
+    /// Make only one of N parts of the search, from 0/N on, for jobs that cannot reach each other.
+    /// `tribunal campaign` runs and merges all of them
     #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with_all = ["all_searches", "serve"])]
     pub(super) shard: Option<Shard>,
 }
@@ -43,9 +58,43 @@ fn shard(text: &str) -> Result<Shard, &'static str> {
         .ok_or("expected a shard below the number of shards, such as 0/8")
 }
 
+/// Checks the form of a worker's address. Its name may resolve only once that worker runs.
+pub(crate) fn peer(text: &str) -> Result<String, &'static str> {
+    match text.trim().rsplit_once(':') {
+        Some((host, port)) if !host.is_empty() && matches!(port.parse::<u16>(), Ok(1..)) => {
+            Ok(text.trim().to_owned())
+        }
+        _ => Err("expected a host and a port, such as 10.0.0.7:7400"),
+    }
+}
+
 impl LongSearch {
+    fn workers(&self) -> Result<Option<Workers>, Failure> {
+        let Some(index) = self.worker else {
+            return Ok(None);
+        };
+
+        let count = self.peers.len();
+        let why = if index >= count {
+            format!(
+                "--peers has no address for worker {index}; choose one from 0 to {}",
+                count - 1
+            )
+        } else if count > WORKERS_MAX {
+            format!("a search has at most {WORKERS_MAX} workers; give each more threads (--jobs)")
+        } else if SortedSet::from_iter(&self.peers).len() < count {
+            "--peers has an address twice; give each worker its own port".to_owned()
+        } else {
+            return Ok(Some(Workers {
+                index,
+                addresses: self.peers.clone(),
+            }));
+        };
+        Err(Failure::usage(why))
+    }
+
     pub(super) fn is_wanted(&self) -> bool {
-        self.checkpoint.is_some() || self.shard.is_some()
+        self.checkpoint.is_some() || self.shard.is_some() || self.worker.is_some()
     }
 }
 
@@ -57,7 +106,8 @@ impl Args {
         let is_other = self.near.is_some()
             || self.serve.is_some()
             || self.deep_states.is_some()
-            || self.long.shard.is_some();
+            || self.long.shard.is_some()
+            || self.long.worker.is_some();
         self.is_one_search()
             && !is_other
             && self.strategy == SearchOrder::Bfs
@@ -70,14 +120,21 @@ impl Args {
         run_folder: Option<&Path>,
     ) -> Result<SearchOptions, Failure> {
         let long = &self.long;
-        // All shards of a campaign have the same command.
-        let checkpoints = long.checkpoint.as_ref().map(|folder| match long.shard {
-            Some(Shard { index, count }) => folder.join(format!("shard-{index}-of-{count}")),
-            None => folder.clone(),
-        });
+        // All shards and workers of a campaign have the same command.
+        let checkpoints = long
+            .checkpoint
+            .as_ref()
+            .map(|folder| match (long.shard, long.worker) {
+                (Some(Shard { index, count }), _) => {
+                    folder.join(format!("shard-{index}-of-{count}"))
+                }
+                (_, Some(index)) => folder.join(format!("worker-{index}")),
+                _ => folder.clone(),
+            });
 
         let mut options = self.options()?;
         options.shard = long.shard;
+        options.workers = long.workers()?;
         options.storage = checkpoints
             .or(run_folder.map(|folder| folder.join("states")))
             .map(|folder| Storage {

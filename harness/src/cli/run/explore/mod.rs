@@ -10,17 +10,19 @@ mod long;
 pub(crate) mod near;
 mod outcome;
 mod program;
+mod reached;
 mod recommended;
 mod report;
 mod scope;
 mod searched;
 mod serve;
 mod watch;
+mod widening;
 mod wider;
 
 pub(crate) use bounds::reductions;
 pub(crate) use flags::Args;
-pub(crate) use long::SHARD_FILE;
+pub(crate) use long::{SHARD_FILE, WORKERS_MAX, peer};
 pub(crate) use watch::Watcher;
 
 use std::time::Duration;
@@ -83,12 +85,12 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         && (args.strategy != SearchOrder::Bfs || main.strategy == SearchOrder::Random)
     {
         return Err(Failure::usage(
-            "--checkpoint and --shard need a breadth-first search; use `--strategy bfs`",
+            "--checkpoint, --shard and --worker need a breadth-first search; use `--strategy bfs`",
         )
         .into());
     }
     main.request(protocol)?;
-    main.options()?;
+    main.options_with_storage(None)?;
     interrupt::listen()?;
 
     // A protocol of another crate may recommend no searches.
@@ -114,6 +116,7 @@ fn one_search(
     let options = args.options_with_storage(reporter.publisher.path())?;
 
     let mut watcher = args.watcher(args.time);
+    watcher.has_peers = options.workers.is_some();
     let mut searched = FinishedSearch::run(args, protocol, options, &mut watcher)?;
     // Recommended searches have bounds within which leases are safe without a clock.
     if args.search.is_none() {

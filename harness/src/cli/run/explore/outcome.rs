@@ -189,7 +189,11 @@ impl Outcome {
     fn next_command(&self, protocol: &Protocol) -> String {
         let unfinished = self.main.as_ref().filter(|it| it.explored.cut.is_some());
         if unfinished.and_then(checkpoint_folder).is_some() {
-            return "the same command with --resume".to_owned();
+            let has_workers = unfinished.is_some_and(|it| it.options.workers.is_some());
+            return format!(
+                "the same command with --resume{}",
+                if has_workers { ", on all workers" } else { "" }
+            );
         }
         let protocol = shown_name(protocol.name);
         format!("{} explore {protocol} --budget 10m", program())

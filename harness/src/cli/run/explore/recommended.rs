@@ -3,25 +3,32 @@
 //! | round | from the initial state | deep states |
 //! |---|---|---|
 //! | 1 | each small search, up to 2,000 states | 20 |
-//! | 2 | those that were not completed, up to 16,000 states; then the default search | 80 |
+//! | 2 | those that were not completed, up to 16,000 states; those aimed at a harm; the default search | 80 |
 //! | later, with `--budget` | those that were not completed, four times as far; the large searches; and each completed one, [one step wider](super::wider) | more, by the size of the round before |
 //!
 //! Limits count states and not seconds, so the first two rounds search the same on every machine.
+//!
+//! A small search may show only that a rule is broken: a leader commits an entry of an earlier term. The aimed searches
+//! then look for the harm that follows: a committed entry is lost.
 
+use tribunal_checkers::properties::step_rules;
 use tribunal_engine::conclude::Doubt;
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
 use tribunal_exploration::Cut;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
 use tribunal_simulator::explore::deep::{DeepEnd, DeepSearch};
-use tribunal_simulator::explore::{config_of, doubt_of, why_cut};
+use tribunal_simulator::explore::{config_of, doubt_of, properties_of, why_cut};
 use tribunal_simulator::runner::runner;
 
 use super::flags::{Args, SearchOrder};
 use super::outcome::Outcome;
 use super::searched::FinishedSearch;
 use super::watch::Watcher;
+use super::widening::Widening;
 use super::{deep, wider};
+use crate::cli::files::traces::property_label;
 use crate::cli::{Failure, interrupted};
 
 /// The most states of a small search in the first two rounds.
@@ -45,8 +52,12 @@ const DEEP_STATES_MAX: usize = 2_000;
 /// The sizes of the clusters that lead to deep states.
 const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
 
+/// The violations that are a harm in themselves. Any other property restates a rule that prevents one.
+const HARMS: [&str; 6] = ["RI1", "RI4", "RI5", "RI6", LINEARIZABILITY, LIVENESS];
+
 /// A search that is not completed yet.
-struct Pending {
+#[derive(Clone)]
+pub(super) struct Pending {
     preset: &'static SearchPreset,
     /// The direction in which it is wider than the preset, and by how many steps.
     wider: Option<(String, u8)>,
@@ -102,7 +113,15 @@ pub(super) struct Rounds<'a> {
     args: &'a Args,
     protocol: &'static Protocol,
     watcher: Watcher,
-    pending: Vec<Pending>,
+    /// The small searches, until the first round begins.
+    small: Vec<Pending>,
+    /// The large searches that have not begun.
+    large: std::vec::IntoIter<Pending>,
+    /// The searches that are aimed at a harm, and have their own limit of states.
+    aimed: Vec<Pending>,
+    /// The deep states of this round, and the number of states before it.
+    deep_states: usize,
+    states_before: usize,
     /// The completed searches that are still to be widened.
     widenable: Vec<Pending>,
     /// An example of each kind of request.
@@ -116,90 +135,87 @@ impl<'a> Rounds<'a> {
     pub(super) fn new(args: &'a Args, protocol: &'static Protocol) -> anyhow::Result<Self> {
         // The first large search is the default one. The others need a budget.
         let count = if args.budget.is_some() { usize::MAX } else { 1 };
-        let large = runner(protocol).grid().iter().take(count);
+        let prepare = |presets: &'static [SearchPreset], count| {
+            let searches = presets
+                .iter()
+                .take(count)
+                .filter_map(|preset| Pending::of(args, protocol, preset).transpose());
+            searches.collect::<anyhow::Result<Vec<_>>>()
+        };
+        let small = prepare(runner(protocol).quick(), usize::MAX)?;
+        let large = prepare(runner(protocol).grid(), count)?;
 
-        let mut pending = Vec::new();
-        let mut totals = Totals::default();
-        for preset in runner(protocol).quick().iter().chain(large) {
-            let args = args.with_preset(protocol.name, preset)?;
-            args.request(protocol)?;
-            if args.strategy != SearchOrder::Random {
-                totals.open.push(preset.name);
-                totals.presets += 1;
-            }
-            pending.push(Pending {
-                preset,
-                wider: None,
-                args,
-                states: STATES[0],
-            });
-        }
+        let all = small.iter().chain(&large);
+        let exhaustive = all
+            .clone()
+            .filter(|it| it.args.strategy != SearchOrder::Random);
+        let open = Vec::from_iter(exhaustive.map(|it| it.preset.name));
+        let requests = wider::requests(all.map(|search| &search.args));
+        let (aimed, small) = small.into_iter().partition(|it| it.states > STATES[0]);
 
         Ok(Self {
             args,
             protocol,
             watcher: args.watcher(args.budget.unwrap_or(args.time)),
-            requests: wider::requests(pending.iter().map(|search| &search.args)),
-            pending,
+            requests,
+            small,
+            large: large.into_iter(),
+            aimed,
+            deep_states: 0,
+            states_before: 0,
             widenable: Vec::new(),
             deep: deep::prepare(args, protocol, &SIZES, true)?,
-            totals,
+            totals: Totals {
+                presets: open.len(),
+                open,
+                ..Totals::default()
+            },
             outcome: Outcome::default(),
         })
     }
 
     /// Runs two rounds, or with a budget as many as fit.
     pub(super) fn run(mut self) -> anyhow::Result<Outcome> {
-        let small = runner(self.protocol).quick().len();
-        let mut large = self.pending.split_off(small).into_iter();
-        let wanted = self.args.deep_states.unwrap_or(DEEP_STATES);
-        let mut states_before = 0;
-        let mut round = 0;
-
-        while !self.has_ended() {
-            round += 1;
-            let deep_states = match round {
-                1 => wanted / 5,
-                2 => {
-                    self.pending.iter_mut().for_each(|it| it.states = STATES[1]);
-                    self.enqueue(large.next(), usize::MAX);
-                    wanted - wanted / 5
-                }
-                _ if self.args.budget.is_none() => break,
-                _ if self.args.all_searches && self.totals.open.is_empty() => break,
-                _ => {
-                    self.enqueue(&mut large, GROWTH * STATES[1]);
-                    if !self.args.all_searches {
-                        self.widen()?;
-                    }
-
-                    let states = self.totals.distinct() + self.totals.walked;
-                    let share = (states - states_before) / STATES_PER_DEEP_STATE;
-                    states_before = states;
-                    match wanted {
-                        1.. if !self.args.all_searches => share.clamp(DEEP_STATES, DEEP_STATES_MAX),
-                        _ if self.pending.is_empty() => break,
-                        _ => 0,
-                    }
-                }
-            };
-            self.round(round, deep_states)?;
-        }
-        Ok(self.finish(round > 2))
+        let small = std::mem::take(&mut self.small);
+        let rounds = self.run_rounds(small)?;
+        self.look_for_harm()?;
+        Ok(self.finish(rounds >= 2))
     }
 
-    fn enqueue(&mut self, searches: impl IntoIterator<Item = Pending>, states: usize) {
-        for search in searches {
-            self.pending.push(Pending { states, ..search });
+    /// Replaces the violation of a rule by its harm, if an aimed search finds one.
+    fn look_for_harm(&mut self) -> anyhow::Result<()> {
+        let violated = match &self.outcome.end {
+            Some(DeepEnd::InRun(finding)) => Some(finding.run.violated.as_str()),
+            Some(DeepEnd::InNeighbourhood(explored)) => explored.violated.as_deref(),
+            _ => self
+                .outcome
+                .main
+                .as_ref()
+                .and_then(FinishedSearch::violated),
+        };
+        let Some(rule) = violated.filter(|id| !HARMS.contains(id)) else {
+            return Ok(());
+        };
+        let rule = property_label(self.protocol.name, rule);
+
+        let first = std::mem::take(&mut self.outcome);
+        for search in std::mem::take(&mut self.aimed) {
+            self.attempt(
+                search,
+                0,
+                format!("{rule} is violated; looking for the harm"),
+            )?;
+            if let Some(name) = &mut self.outcome.name {
+                *name += &format!("; a smaller search violates {rule}");
+                return Ok(());
+            }
         }
+        self.outcome = first;
+        Ok(())
     }
 
     fn is_violated(&self) -> bool {
         self.outcome.main.iter().any(|it| it.violated().is_some())
-    }
-
-    fn has_ended(&self) -> bool {
-        self.is_violated() || self.outcome.end.is_some()
     }
 
     fn finish(mut self, has_two_rounds: bool) -> Outcome {
@@ -228,25 +244,6 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    fn round(&mut self, round: u64, deep_states: usize) -> anyhow::Result<()> {
-        let searches = std::mem::take(&mut self.pending);
-        let count = searches.len();
-        for (number, search) in (1..).zip(searches) {
-            let name = search.name();
-            self.begin_search(format!("round {round}, search {number}/{count} ({name}): "));
-            self.attempt(search, round)?;
-            if self.has_ended() {
-                return Ok(());
-            }
-        }
-
-        if deep_states > 0 && !self.args.all_searches {
-            self.begin_search(format!("round {round}: "));
-            self.outcome.end = deep::round(&mut self.deep, deep_states, &mut self.watcher)?;
-        }
-        Ok(())
-    }
-
     fn begin_search(&mut self, label: String) {
         self.watcher.begin_search(label);
         // Without a budget, the time limit is for each search.
@@ -255,59 +252,8 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    /// Runs a search up to its limit of states, and decides whether to repeat it, widen it, or drop it.
-    fn attempt(&mut self, search: Pending, round: u64) -> anyhow::Result<()> {
-        let is_default = search.states == usize::MAX;
-        let mut args = search.args.clone();
-        let mut options = args.options()?;
-        if !is_default {
-            let states = search.states / args.finally.as_ref().map_or(1, |_| FINALLY_COST);
-            args.max_states = Some(states.min(self.args.max_states.unwrap_or(usize::MAX)));
-            args.seed = args.seed.wrapping_add(round);
-            options.by_levels = self.args.strategy == SearchOrder::Bfs;
-        }
-
-        let searched = FinishedSearch::run(&args, self.protocol, options, &mut self.watcher)?;
-        let name = search.name();
-        if searched.violated().is_some() {
-            let preset = search.preset;
-            let wider = name.strip_prefix(preset.name).unwrap_or_default();
-            self.outcome.name = Some(format!("{} ({}){wider}", preset.name, preset.about));
-            self.outcome.main = Some(searched);
-            return Ok(());
-        }
-
-        self.totals.add(&search, &searched);
-        match &searched.explored.cut {
-            None => {
-                let states = (GROWTH * searched.states()).max(STATES[1]);
-                self.widenable.push(Pending { states, ..search });
-            }
-            Some(Cut::Stopped(why)) => {
-                self.outcome.end = Some(DeepEnd::Stopped(format!("{why} in search `{name}`")));
-            }
-            Some(_) if is_default => {}
-            Some(Cut::States | Cut::RandomWalks) if args.max_states != self.args.max_states => {
-                let states = search.states.saturating_mul(GROWTH);
-                self.pending.push(Pending { states, ..search });
-            }
-            Some(cut @ (Cut::Unanswered(_) | Cut::Misfit(_))) if search.wider.is_none() => {
-                let why = format!("{} in search `{name}`", why_cut(cut));
-                self.totals.doubts.push(doubt_of(cut, why));
-            }
-            Some(_) => {}
-        }
-
-        if is_default {
-            self.outcome.main = Some(searched);
-        } else if searched.explored.cut.is_none() {
-            self.totals.completed.push((name, searched));
-        }
-        Ok(())
-    }
-
     /// Adds wider versions of the completed searches. A search that was already widened grows in the same bound.
-    fn widen(&mut self) -> Result<(), Failure> {
+    fn widen(&mut self, pending: &mut Vec<Pending>) -> Result<(), Failure> {
         let steps = runner(self.protocol).stepped().map_err(Failure::usage)?;
         for search in std::mem::take(&mut self.widenable) {
             for (direction, args) in wider::neighbours(&search.args, &self.requests) {
@@ -325,7 +271,7 @@ impl<'a> Rounds<'a> {
                 if is_wider
                     && config_of(steps, &request).is_ok_and(|config| !config.trusts_clocks())
                 {
-                    self.pending.push(Pending {
+                    pending.push(Pending {
                         wider: Some((direction, distance)),
                         args,
                         ..search
@@ -337,7 +283,153 @@ impl<'a> Rounds<'a> {
     }
 }
 
+impl Widening for Rounds<'_> {
+    type Search = Pending;
+
+    fn begin_round(&mut self, round: u64, pending: &mut Vec<Pending>) -> anyhow::Result<bool> {
+        let wanted = self.args.deep_states.unwrap_or(DEEP_STATES);
+        self.deep_states = match round {
+            1 => wanted / 5,
+            2 => {
+                pending.iter_mut().for_each(|it| it.states = STATES[1]);
+                pending.extend_from_slice(&self.aimed);
+                pending.extend(self.large.next().map(|it| Pending {
+                    states: usize::MAX,
+                    ..it
+                }));
+                wanted - wanted / 5
+            }
+            _ if self.args.budget.is_none() => return Ok(false),
+            _ if self.args.all_searches && self.totals.open.is_empty() => return Ok(false),
+            _ => {
+                pending.extend(self.large.by_ref().map(|it| Pending {
+                    states: GROWTH * STATES[1],
+                    ..it
+                }));
+                if !self.args.all_searches {
+                    self.widen(pending)?;
+                }
+
+                let states = self.totals.distinct() + self.totals.walked;
+                let share = (states - self.states_before) / STATES_PER_DEEP_STATE;
+                self.states_before = states;
+                match wanted {
+                    1.. if !self.args.all_searches => share.clamp(DEEP_STATES, DEEP_STATES_MAX),
+                    _ if pending.is_empty() => return Ok(false),
+                    _ => 0,
+                }
+            }
+        };
+        Ok(true)
+    }
+
+    /// Runs a search up to its limit of states, and decides whether to repeat it, widen it, or drop it.
+    fn attempt(
+        &mut self,
+        search: Pending,
+        round: u64,
+        label: String,
+    ) -> anyhow::Result<Option<Pending>> {
+        let name = search.name();
+        self.begin_search(format!("{label} ({name}): "));
+
+        let is_default = search.states == usize::MAX;
+        let mut args = search.args.clone();
+        let mut options = args.options()?;
+        if !is_default {
+            let states = search.states / args.finally.as_ref().map_or(1, |_| FINALLY_COST);
+            args.max_states = Some(states.min(self.args.max_states.unwrap_or(usize::MAX)));
+            args.seed = args.seed.wrapping_add(round);
+            options.by_levels = self.args.strategy == SearchOrder::Bfs;
+        }
+
+        let searched = FinishedSearch::run(&args, self.protocol, options, &mut self.watcher)?;
+        if searched.violated().is_some() {
+            let preset = search.preset;
+            let wider = name.strip_prefix(preset.name).unwrap_or_default();
+            self.outcome.name = Some(format!("{} ({}){wider}", preset.name, preset.about));
+            self.outcome.main = Some(searched);
+            return Ok(None);
+        }
+
+        self.totals.add(&search, &searched);
+        match &searched.explored.cut {
+            None => {
+                let states = (GROWTH * searched.states()).max(STATES[1]);
+                self.widenable.push(Pending { states, ..search });
+            }
+            Some(Cut::Stopped(why)) => {
+                self.outcome.end = Some(DeepEnd::Stopped(format!("{why} in search `{name}`")));
+            }
+            Some(_) if is_default => {}
+            Some(Cut::States | Cut::RandomWalks) if args.max_states != self.args.max_states => {
+                let states = search.states.saturating_mul(GROWTH);
+                return Ok(Some(Pending { states, ..search }));
+            }
+            Some(cut @ (Cut::Unanswered(_) | Cut::Misfit(_))) if search.wider.is_none() => {
+                let why = format!("{} in search `{name}`", why_cut(cut));
+                self.totals.doubts.push(doubt_of(cut, why));
+            }
+            Some(_) => {}
+        }
+
+        if is_default {
+            self.outcome.main = Some(searched);
+        } else if searched.explored.cut.is_none() {
+            self.totals.completed.push((name, searched));
+        }
+        Ok(None)
+    }
+
+    fn sample(&mut self, round: u64) -> anyhow::Result<()> {
+        if self.deep_states > 0 && !self.args.all_searches {
+            self.begin_search(format!("round {round}: "));
+            self.outcome.end = deep::round(&mut self.deep, self.deep_states, &mut self.watcher)?;
+        }
+        Ok(())
+    }
+
+    fn has_ended(&self) -> bool {
+        self.is_violated() || self.outcome.end.is_some()
+    }
+}
+
 impl Pending {
+    /// Prepares a recommended search, unless the properties that it is for are off.
+    fn of(
+        args: &Args,
+        protocol: &'static Protocol,
+        preset: &'static SearchPreset,
+    ) -> anyhow::Result<Option<Self>> {
+        let mut args = args.with_preset(protocol.name, preset)?;
+        let enabled = properties_of(protocol.name, args.request(protocol)?.properties.as_deref())
+            .map_err(Failure::usage)?;
+        let is_on = |id: &str| enabled.iter().any(|info| info.id == id);
+
+        // Only the step rules judge a local read.
+        if args.operations().any(|it| it.starts_with("local-read")) && !is_on(step_rules::INFO.id) {
+            return Ok(None);
+        }
+
+        // An aimed search fits its limit of states only with its own properties.
+        let plain = Args::of_words(protocol.name, preset.flags)?;
+        let mut states = STATES[0];
+        if let Some(limit) = plain.max_states
+            && plain.strategy != SearchOrder::Random
+            && !plain.properties.is_empty()
+            && plain.properties.iter().all(|id| is_on(id))
+        {
+            args.properties = plain.properties;
+            states = limit;
+        }
+        Ok(Some(Self {
+            preset,
+            wider: None,
+            args,
+            states,
+        }))
+    }
+
     /// Returns `2-reads`, or `2-reads, with one more crash, 2 times`.
     fn name(&self) -> String {
         let name = self.preset.name;

@@ -101,8 +101,7 @@ impl<'a> Reporter<'a> {
     ) -> Report<'r> {
         if let Some(last) = violations.last() {
             let mut failures: Vec<_> = violations.iter().map(|it| self.store(it)).collect();
-            let output = self.args.output.as_deref();
-            let files = last.copy_to(output.unwrap_or(Path::new(DEFAULT_OUTPUT)));
+            let files = last.copy_to(self.output());
             failures[violations.len() - 1].more_links.extend(files);
 
             let mut report = Report::of_failure(&self.title, failures.remove(0));
@@ -122,6 +121,18 @@ impl<'a> Reporter<'a> {
             "no violation found so far".clone_into(&mut report.headline);
         }
         report
+    }
+
+    /// Writes a counterexample that proves no bug to `--output`. Returns the files that were written.
+    pub(super) fn store_doubtful(&self, trace: &Trace) -> Result<Vec<Fact>, Failure> {
+        Ok(Violation::of_trace(trace, Vec::new())?.copy_to(self.output()))
+    }
+
+    fn output(&self) -> &Path {
+        self.args
+            .output
+            .as_deref()
+            .unwrap_or(Path::new(DEFAULT_OUTPUT))
     }
 
     /// Explains a violation, and stores it in the run folder.

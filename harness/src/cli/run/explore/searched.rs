@@ -18,6 +18,7 @@ use tribunal_simulator::explore::{
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
+use super::reached::unread_write;
 use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
@@ -97,7 +98,11 @@ impl FinishedSearch {
 
     /// Lists why the search may have missed a violation.
     pub(super) fn doubts(&self) -> Vec<Doubt> {
-        doubts(self.explored.cut.as_ref(), &self.details, why_incomplete)
+        let mut doubts = doubts(self.explored.cut.as_ref(), &self.details, why_incomplete);
+        if self.answer() == Answer::Valid && self.options.shard.is_none() {
+            doubts.extend(unread_write(&self.request.budget, self.details.reached));
+        }
+        doubts
     }
 
     /// Decides the verdict of this search by itself.
@@ -132,6 +137,8 @@ impl FinishedSearch {
             "scope": self.scope.json(),
             "reductions": self.request.reductions,
             "engine": self.details.engine,
+            "reached": self.details.reached,
+            "workers": self.details.workers,
             "fairness": self.options.fairness,
             "resumed_from": self.details.resumed_from,
             "elapsed_ms": u64::try_from(self.elapsed.as_millis()).unwrap_or(u64::MAX),

@@ -21,6 +21,8 @@ pub(crate) struct Watcher {
     memory: usize,
     /// The most memory that the process has used since the search began.
     pub(super) peak_bytes: usize,
+    /// True if the search begins only when other workers have connected.
+    pub(super) has_peers: bool,
     /// The beginning of each line of progress: `search 12/39: `.
     label: String,
     /// The time of the first look at a search, and its generated states then, which may come from a checkpoint.
@@ -35,6 +37,7 @@ impl Watcher {
             time,
             memory,
             peak_bytes: 0,
+            has_peers: false,
             label: String::new(),
             first_look: None,
         }
@@ -54,6 +57,10 @@ impl Watcher {
 
     /// Waits a moment, unless the search ends. Returns why the search must end, if it must.
     pub(crate) fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
+        if search.distinct == 0 && self.has_peers {
+            return self.wait("waiting for the other workers");
+        }
+
         let (since, before) = *self.first_look.get_or_insert((now(), search.generated));
         let generated = search.generated.saturating_sub(before);
         let rate = generated as f64 / since.elapsed().as_secs_f64().max(0.001);
@@ -75,6 +82,11 @@ impl Watcher {
     /// Shows this progress. Returns why the search must end, if it must.
     pub(super) fn check(&mut self, progress: &str) -> Option<String> {
         self.progress.tick(&format!("{}{progress}", self.label));
+        self.limit()
+    }
+
+    /// Returns why the search must end, if it must.
+    pub(super) fn limit(&mut self) -> Option<String> {
         if interrupted() {
             return Some("the search was interrupted".to_owned());
         }

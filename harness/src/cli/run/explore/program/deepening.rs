@@ -1,81 +1,116 @@
-//! Raises the bounds that the user has left open, until the time is over.
+//! Shares the time of a program among its [series](super::series) of searches, and its random runs.
 //!
-//! For example, a Raft answers nothing without a timeout, so the second search has one. Later searches add active nodes,
-//! timeouts and operations by turns.
-//!
-//! Whole exchanges reach further than single packets, so each grain has its own *series* of searches,
-//! and the series take turns. A search that is cut short loses little, because its executions are kept.
+//! They take turns, which double in length with each round. A search that is cut short loses little, because its
+//! executions are kept.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use tribunal_audit::maelstrom::explore::{Explorer, Operations, SILENT, Searched};
+use serde::Serialize;
+use tribunal_audit::maelstrom::explore::{Explorer, Operations, Searched, Watch, waits_of};
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Atomicity, Budget, Cut, Progress, SearchOptions, Strategy, Timeouts};
+use tribunal_exploration::{Budget, Cut, Progress, Reached, SearchOptions};
 use tribunal_report::progress::now;
 use tribunal_simulator::explore::ExploreRequest;
 
-use super::super::flags::{Args, operations_of};
+use super::super::flags::Args;
+use super::super::reached::unread_write;
 use super::super::watch::Watcher;
+use super::super::widening::Widening;
+use super::series::{OpenBounds, Series};
 use crate::cli::{Resolved, interrupted};
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
 
-/// The time of a series' first turn. It doubles with each round.
-const FIRST_TURN: Duration = Duration::from_secs(2);
+/// The first turn of a series with weight 1, and the number of rounds in which turns double.
+const FIRST_TURN: Duration = Duration::from_secs(1);
+const DOUBLINGS_MAX: u64 = 16;
 
-const TIMEOUTS_MAX: u8 = 8;
+/// The weight of the random runs.
+const SAMPLE_WEIGHT: u32 = 2;
 
-/// If operations do not succeed with this many timeouts, more nodes become active first.
-const TIMEOUTS_TO_ANSWER: u8 = 3;
+/// The random runs for each deep state. The search around one costs about as much as these.
+const RUNS_PER_DEEP_STATE: u64 = 8;
 
-#[derive(Clone, Copy)]
-enum Bound {
-    Actors,
-    Timeouts,
-    Clients,
-}
+/// Random runs would exceed the bounds that these flags set, so they need `--deep-states` then.
+const RESTRICTING_FLAGS: [&str; 10] = [
+    "client",
+    "timeouts",
+    "asks",
+    "actors",
+    "terms",
+    "begin",
+    "delivery",
+    "contacts",
+    "strategy",
+    "silent-start",
+];
 
 /// A search, and the bounds that it had.
 pub(super) struct Attempt {
     pub(super) budget: Budget,
     pub(super) searched: Searched,
+    /// True if it begins with a random run.
+    pub(super) is_sample: bool,
 }
 
 impl Attempt {
     pub(super) fn is_complete(&self) -> bool {
-        self.searched.found.cut.is_none() && self.searched.counterexample.is_none()
+        let searched = &self.searched;
+        searched.found.cut.is_none() && searched.counterexample.is_none() && !searched.has_excused
     }
 
     /// Returns whether no bound is greater than in another search.
     fn is_within(&self, other: &Self) -> bool {
-        let (own, other) = (&self.budget, &other.budget);
-        own.operations.concat().len() <= other.operations.concat().len()
-            && own.timeouts.others <= other.timeouts.others
-            && own.actors.unwrap_or(usize::MAX) <= other.actors.unwrap_or(usize::MAX)
+        let (inner, outer) = (&self.budget, &other.budget);
+        inner.begin == outer.begin
+            && inner.operations.concat().len() <= outer.operations.concat().len()
+            && inner.timeouts.others <= outer.timeouts.others
+            && waits_of(&inner.timeouts) <= waits_of(&outer.timeouts)
+            && inner.actors.unwrap_or(usize::MAX) <= outer.actors.unwrap_or(usize::MAX)
     }
 }
 
-#[derive(Default)]
-struct Series {
-    grain: Atomicity,
-    /// How often each [`Bound`] was raised for the next search.
-    raised: [u8; 3],
-    successes: usize,
-    needs_timeouts: bool,
-    largest: Option<Attempt>,
-    is_over: bool,
+/// The random runs so far.
+#[derive(Default, Serialize)]
+pub(super) struct Sample {
+    pub(super) runs: u64,
+    pub(super) deep_states: u64,
+    pub(super) states: u64,
+    pub(super) reached: Reached,
+}
+
+/// The result of all searches.
+pub(super) struct Results {
+    /// The searches on which the verdict rests.
+    pub(super) searches: Vec<Attempt>,
+    pub(super) sample: Sample,
+    /// True if the bounds were chosen to reach a second leader.
+    pub(super) expects_failover: bool,
+    pub(super) elapsed: Duration,
+}
+
+/// The reason why a search has ended early.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stop {
+    Turn,
+    Limit,
+    /// A violation, or a problem that puts smaller searches in doubt too.
+    Failure,
 }
 
 pub(super) struct Deepening<'a> {
     explorer: &'a mut Explorer,
     options: SearchOptions,
     request: ExploreRequest,
-    /// The clients of larger and larger searches.
-    clients: Vec<Vec<Vec<String>>>,
-    raises_timeouts: bool,
-    raises_actors: bool,
-    grains: Vec<Atomicity>,
+    open: OpenBounds,
     watcher: Watcher,
+    /// The number of deep states; `None` for a share of the time.
+    deep_states: Option<u64>,
+    sample: Sample,
+    /// The number of series that have not ended.
+    running: usize,
+    /// The complete searches, in the order in which they were made.
+    completed: Vec<(Series, Attempt)>,
     /// The last search that was not complete.
     last: Option<Attempt>,
     /// The reason to end all series.
@@ -87,206 +122,269 @@ impl<'a> Deepening<'a> {
         args: &Args,
         resolved: &Resolved,
         workload: &str,
-        mut request: ExploreRequest,
+        request: ExploreRequest,
         options: SearchOptions,
         explorer: &'a mut Explorer,
     ) -> Self {
-        // A profile may set these for protocols.
-        (request.budget.resends, request.budget.crash_within_steps) = (0, false);
-
-        let mut clients = vec![request.budget.operations.clone()];
-        if request.budget.operations.is_empty() {
-            let defaults = Operations::of(workload).defaults.iter();
-            clients = defaults
-                .map(|clients| clients.iter().map(|it| operations_of(it)).collect())
-                .collect();
-        }
-
-        // Random walks never end, so they get the largest clients and the usual timeouts at once.
-        let is_walk = matches!(request.strategy, Strategy::RandomWalks { .. });
-        if is_walk {
-            clients.drain(..clients.len() - 1);
-        }
-        let raises_timeouts = resolved.is_default("timeouts") && !is_walk;
-        let deepens = raises_timeouts || clients.len() > 1;
-
-        let mut grains = vec![request.budget.grain];
-        grains.extend(
-            (deepens && resolved.is_default("grain") && request.nodes > 1)
-                .then_some(Atomicity::Exchanges),
-        );
-        let usual = if deepens && resolved.is_default("time") {
+        let open = OpenBounds::new(&request, workload, resolved);
+        let usual = if open.are_any() && resolved.is_default("time") {
             DEFAULT_BUDGET
         } else {
             args.time
         };
+
+        let is_plain = RESTRICTING_FLAGS
+            .iter()
+            .all(|flag| resolved.is_default(flag));
+        let deep_states = match args.deep_states {
+            _ if Operations::of(workload).templates.is_empty() => Some(0),
+            None if is_plain => None,
+            count => Some(count.unwrap_or(0) as u64),
+        };
+
         Self {
             explorer,
             options,
-            raises_actors: deepens && request.budget.actors.is_none(),
             request,
-            clients,
-            raises_timeouts,
-            grains,
+            open,
+            watcher: args.watcher(args.budget.unwrap_or(usual)),
+            deep_states,
+            sample: Sample::default(),
+            running: 0,
+            completed: Vec::new(),
             last: None,
             stop: None,
-            watcher: args.watcher(args.budget.unwrap_or(usual)),
         }
     }
 
-    /// Returns the searches on which the verdict rests, and the time of all searches.
-    pub(super) fn run(mut self) -> anyhow::Result<(Vec<Attempt>, Duration)> {
-        let mut all = Vec::from_iter(self.grains.iter().map(|&grain| Series {
-            grain,
-            ..Series::default()
-        }));
-
-        // The cheapest series finds the bounds within which operations succeed, and the other begins there.
-        if let [fine, coarse] = &mut all[..] {
-            while self.can_advance(coarse) && coarse.largest.is_none() {
-                (fine.raised, fine.needs_timeouts) = (coarse.raised, coarse.needs_timeouts);
-                self.advance(coarse, &|| false)?;
-            }
+    pub(super) fn run(mut self) -> anyhow::Result<Results> {
+        let starts_open = self.open.timeouts && self.request.budget.begin.is_empty();
+        let mut opening = None;
+        if starts_open || self.deep_states != Some(0) {
+            opening = self.explorer.find_opening(&self.request, &mut |_, _| {
+                self.watcher.wait("trying a first write")
+            });
         }
 
-        let mut turn = FIRST_TURN;
-        while all.iter().any(|series| self.can_advance(series)) {
-            let is_shared = all.iter().filter(|series| !series.is_over).count() > 1;
-            for series in &mut all {
-                let began = now();
-                let is_turn_over = || is_shared && began.elapsed() > turn;
-                while self.can_advance(series) && !is_turn_over() {
-                    self.advance(series, &is_turn_over)?;
-                }
-            }
-            turn *= 2;
-        }
+        let series = self.open.series(if starts_open { opening } else { None });
+        let expects_failover = series.iter().any(|it| it.is_failover);
+        self.run_rounds(series)?;
 
-        // A search of single packets includes that of whole exchanges.
-        let mut searches = Vec::from_iter(all.into_iter().filter_map(|series| series.largest));
-        searches.dedup_by(|coarse, fine| coarse.is_within(fine));
         let has_failed = self.stop == Some(Stop::Failure) || self.explorer.halt().is_some();
+        let mut searches = self.largest_searches();
         if has_failed || searches.is_empty() {
             searches = Vec::from_iter(self.last);
         }
-        Ok((searches, self.watcher.finish()))
+        Ok(Results {
+            searches,
+            sample: self.sample,
+            expects_failover,
+            elapsed: self.watcher.finish(),
+        })
     }
 
-    fn can_advance(&self, series: &Series) -> bool {
-        self.stop.is_none() && !series.is_over
+    /// Returns the last complete search of each series, the finest first.
+    fn largest_searches(&mut self) -> Vec<Attempt> {
+        let mut completed = std::mem::take(&mut self.completed);
+        completed.retain(|(_, attempt)| self.explorer.still_holds(&attempt.searched));
+        completed.sort_by_key(|(series, _)| series.index);
+        completed.reverse();
+        completed.dedup_by_key(|(series, _)| series.index);
+
+        // A search of single packets includes that of whole exchanges.
+        let mut searches = Vec::from_iter(completed.into_iter().map(|(_, attempt)| attempt));
+        searches.dedup_by(|coarse, fine| coarse.is_within(fine));
+        searches
     }
 
-    /// Runs the next search of a series.
+    /// Runs the next search of a series. Returns the series if it goes on.
     fn advance(
         &mut self,
-        series: &mut Series,
-        is_turn_over: &dyn Fn() -> bool,
-    ) -> anyhow::Result<()> {
-        let (attempt, stop) = self.search(series, is_turn_over)?;
-        if attempt.is_complete() {
-            series.largest = Some(attempt);
-            self.raise(series, true);
-            return Ok(());
+        mut series: Series,
+        turn_end: Option<Instant>,
+    ) -> anyhow::Result<Option<Series>> {
+        // A search that relied on a wrong guess is made again.
+        let is_void = |(of, attempt): &mut (Series, Attempt)| {
+            of.index == series.index && !self.explorer.still_holds(&attempt.searched)
+        };
+        if let Some((earlier, _)) = self.completed.extract_if(.., is_void).last() {
+            series = earlier;
         }
 
-        match attempt.searched.found.cut {
-            _ if attempt.searched.counterexample.is_some() => self.stop = Some(Stop::Failure),
-            Some(Cut::Unanswered(_) | Cut::Unjudged) => self.raise(series, false),
-            Some(Cut::States | Cut::Depth(_) | Cut::Endless(_)) => series.is_over = true,
-            _ if stop == Stop::Turn => {}
-            _ => self.stop = Some(stop),
+        let budget = self.open.budget(&series);
+        let request = ExploreRequest {
+            budget: budget.clone(),
+            ..self.request.clone()
+        };
+        let mut label = counted(budget.operations.concat().len() as u64, "operation");
+        if self.open.timeouts
+            && let Some(timeouts) = budget.timeouts.others
+        {
+            label = format!("{label}, {}", counted(timeouts.into(), "timeout"));
         }
+        let (attempt, stop) = watched(&mut self.watcher, &label, turn_end, |watch| {
+            let searched = self.explorer.search(&request, &self.options, watch)?;
+            Ok(Attempt {
+                budget,
+                searched,
+                is_sample: false,
+            })
+        })?;
+
+        let statistics = self.explorer.statistics();
+        let reached = attempt.searched.details.reached;
+        let is_read = unread_write(&attempt.budget, reached).is_none();
+        if attempt.is_complete() && is_read {
+            let has_succeeded = !series.is_failover || reached.leaders > 1;
+            self.completed.push((series.clone(), attempt));
+            return Ok(self.open.raise(series, has_succeeded, &statistics));
+        }
+
+        let next = match attempt.searched.found.cut {
+            None if attempt.searched.counterexample.is_none() => {
+                self.open.raise(series, is_read, &statistics)
+            }
+            Some(Cut::Unanswered(_) | Cut::Unjudged) => self.open.raise(series, false, &statistics),
+            Some(Cut::States | Cut::Depth(_) | Cut::Endless(_)) => None,
+            _ if stop == Stop::Turn => return Ok(Some(series)),
+            _ => {
+                self.stop = Some(stop);
+                None
+            }
+        };
         self.last = Some(attempt);
+        Ok(next)
+    }
+
+    /// Makes one random run.
+    fn sample_once(&mut self) -> anyhow::Result<()> {
+        let number = self.sample.runs + 1;
+        let is_deep = number.is_multiple_of(RUNS_PER_DEEP_STATE);
+        let (attempt, stop) = watched(
+            &mut self.watcher,
+            &format!("random run {number}"),
+            None,
+            |watch| {
+                let (budget, searched) =
+                    self.explorer
+                        .sample(&self.request, number, is_deep, watch)?;
+                Ok(Attempt {
+                    budget,
+                    searched,
+                    is_sample: true,
+                })
+            },
+        )?;
+
+        let searched = &attempt.searched;
+        self.sample.runs = number;
+        self.sample.reached.add(searched.details.reached);
+        if is_deep {
+            self.sample.deep_states += 1;
+            self.sample.states += searched.found.progress.distinct as u64;
+        }
+
+        if searched.counterexample.is_some()
+            || matches!(searched.found.cut, Some(Cut::Stopped(_) | Cut::Misfit(_)))
+        {
+            self.stop = Some(stop);
+            if stop == Stop::Failure {
+                self.last = Some(attempt);
+            }
+        }
         Ok(())
     }
 
-    fn search(
-        &mut self,
-        series: &Series,
-        is_turn_over: &dyn Fn() -> bool,
-    ) -> anyhow::Result<(Attempt, Stop)> {
-        let mut request = self.request.clone();
-        let [actors, timeouts, clients] = series.raised;
-        request.budget.grain = series.grain;
-        if self.raises_actors {
-            request.budget.actors =
-                Some(1 + usize::from(actors)).filter(|count| *count < request.nodes);
-        }
-        request
-            .budget
-            .operations
-            .clone_from(&self.clients[usize::from(clients)]);
-        let mut label = counted(request.budget.operations.concat().len() as u64, "operation");
-        if self.raises_timeouts {
-            request.budget.timeouts = Timeouts::of(timeouts);
-            label = format!("{label}, {}", counted(timeouts.into(), "timeout"));
-        }
-
-        let mut requested = None;
-        let mut watch = |progress: &Progress, executions| {
-            let states = counted(progress.distinct as u64, "state");
-            let executions = counted(executions, "execution");
-            let why = self.watcher.wait(&format!(
-                "{label}: {states}, depth {}, {executions}",
-                progress.depth
-            ));
-            let turn = is_turn_over().then(|| (Stop::Turn, "its turn was over".to_owned()));
-            requested = why.map(|why| (Stop::Limit, why)).or(turn);
-            requested.clone().map(|(_, why)| why)
-        };
-        let searched = self.explorer.search(&request, &self.options, &mut watch)?;
-
-        // A search that was told to end may still have found a problem.
-        let stop = match (requested, &searched.found.cut) {
-            (Some((stop, why)), Some(Cut::Stopped(cut))) if why == *cut => stop,
-            (_, Some(_)) if interrupted() => Stop::Limit,
-            _ => Stop::Failure,
-        };
-        let budget = request.budget;
-        Ok((Attempt { budget, searched }, stop))
+    fn wants_sample(&self) -> bool {
+        self.deep_states
+            .map_or(self.running > 0, |wanted| self.sample.deep_states < wanted)
     }
 
-    /// Chooses the next bounds, after a search that visited every state.
-    fn raise(&self, series: &mut Series, was_answered: bool) {
-        use Bound::{Actors, Clients, Timeouts};
-
-        let timers = self.explorer.statistics().timers;
-        let has_timers = timers.iter().any(|name| name != SILENT);
-        let [actors, timeouts, clients] = series.raised;
-        let can_raise = |bound: &&Bound| match bound {
-            Actors => self.raises_actors && usize::from(actors) + 1 < self.request.nodes,
-            Timeouts if has_timers => self.raises_timeouts && timeouts < TIMEOUTS_MAX,
-            Timeouts => self.raises_timeouts && timeouts == 0 && !timers.is_empty(),
-            Clients => usize::from(clients) + 1 < self.clients.len(),
-        };
-
-        series.needs_timeouts |= !was_answered && has_timers;
-        let order: &[Bound] = match (was_answered, series.needs_timeouts) {
-            (false, true) if timeouts < TIMEOUTS_TO_ANSWER => &[Timeouts, Actors],
-            (false, _) => &[Actors, Timeouts],
-            (true, true) => &[Actors, Timeouts, Timeouts, Actors, Clients],
-            (true, false) => &[Actors, Clients, Actors, Timeouts],
-        };
-        let turn = if was_answered { series.successes } else { 0 };
-        match order
-            .iter()
-            .cycle()
-            .skip(turn)
-            .take(order.len())
-            .find(can_raise)
-        {
-            Some(bound) => series.raised[*bound as usize] += 1,
-            None => series.is_over = true,
+    /// Ends all searches if the time is over. A search of known executions may end before anybody looks.
+    fn check_limits(&mut self) {
+        if self.stop.is_none() && self.watcher.limit().is_some() {
+            self.stop = Some(Stop::Limit);
         }
-        series.successes += usize::from(was_answered);
     }
 }
 
-/// The reason why a search has ended early.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Stop {
-    Turn,
-    Limit,
-    /// A violation, or a problem that puts smaller searches in doubt too.
-    Failure,
+impl Widening for Deepening<'_> {
+    type Search = Series;
+
+    fn begin_round(&mut self, _: u64, pending: &mut Vec<Series>) -> anyhow::Result<bool> {
+        self.running = pending.len();
+        Ok(self.running > 0 || self.wants_sample())
+    }
+
+    fn attempt(
+        &mut self,
+        series: Series,
+        round: u64,
+        label: String,
+    ) -> anyhow::Result<Option<Series>> {
+        self.watcher.begin_search(format!("{label}: "));
+        let is_shared = self.running > 1 || self.wants_sample();
+        let turn_end = is_shared.then(|| now() + turn(round) * series.weight);
+
+        let mut next = Some(series);
+        while !self.has_ended()
+            && turn_end.is_none_or(|end| now() < end)
+            && let Some(series) = next.take()
+        {
+            next = self.advance(series, turn_end)?;
+            self.check_limits();
+        }
+        self.running -= usize::from(next.is_none());
+        Ok(next)
+    }
+
+    fn sample(&mut self, round: u64) -> anyhow::Result<()> {
+        self.watcher.begin_search(format!("round {round}: "));
+        let turn_end = now() + turn(round) * SAMPLE_WEIGHT;
+        while !self.has_ended() && self.wants_sample() && now() < turn_end {
+            self.sample_once()?;
+            self.check_limits();
+        }
+        Ok(())
+    }
+
+    fn has_ended(&self) -> bool {
+        self.stop.is_some()
+    }
+}
+
+fn turn(round: u64) -> Duration {
+    FIRST_TURN * (1 << (round - 1).min(DOUBLINGS_MAX))
+}
+
+/// Makes a search that shows its progress. Also returns what it means if the search has ended early.
+fn watched(
+    watcher: &mut Watcher,
+    label: &str,
+    turn_end: Option<Instant>,
+    search: impl FnOnce(&mut Watch<'_>) -> anyhow::Result<Attempt>,
+) -> anyhow::Result<(Attempt, Stop)> {
+    let mut requested = None;
+    let attempt = search(&mut |progress: &Progress, executions| {
+        let states = counted(progress.distinct as u64, "state");
+        let executions = counted(executions, "execution");
+        let why = watcher.wait(&format!(
+            "{label}: {states}, depth {}, {executions}",
+            progress.depth
+        ));
+
+        let turn = turn_end
+            .filter(|end| now() >= *end)
+            .map(|_| (Stop::Turn, "its turn was over".to_owned()));
+        requested = why.map(|why| (Stop::Limit, why)).or(turn);
+        requested.clone().map(|(_, why)| why)
+    })?;
+
+    // A search that was told to end may still have found a problem.
+    let stop = match (requested, &attempt.searched.found.cut) {
+        (Some((stop, why)), Some(Cut::Stopped(cut))) if why == *cut => stop,
+        (_, Some(_)) if interrupted() => Stop::Limit,
+        _ => Stop::Failure,
+    };
+    Ok((attempt, stop))
 }

@@ -2,12 +2,14 @@
 
 mod deepening;
 mod report;
+mod series;
 
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
-use tribunal_audit::maelstrom::explore::Explorer;
+use tribunal_audit::maelstrom::explore::{Explorer, Operations};
 use tribunal_audit::maelstrom::{Config, Edition, Topology, WorldSetup};
-use tribunal_exploration::Atomicity;
+use tribunal_exploration::{Atomicity, KINDS_MAX, Programs};
 use tribunal_protocols::Bugs;
+use tribunal_simulator::explore::ExploreRequest;
 
 use super::flags::Args;
 use super::report::Reporter;
@@ -21,7 +23,7 @@ const OWN_FLAGS: [&str; 3] = ["workload", "level", "topology"];
 /// The flags that only protocols have, and why.
 const REFUSED_FLAGS: [(&str, &str); 6] = [
     (
-        "search all-searches bugs set deep-states serve",
+        "search all-searches bugs set serve",
         "it needs a built-in protocol",
     ),
     (
@@ -37,7 +39,10 @@ const REFUSED_FLAGS: [(&str, &str); 6] = [
         "nodes are killed only between inputs, and keep their files",
     ),
     ("resends", "Maelstrom's clients never repeat a request"),
-    ("checkpoint shard", "its executions are kept only in memory"),
+    (
+        "checkpoint shard worker",
+        "its executions are kept only in memory",
+    ),
 ];
 
 /// Fails if a search of a protocol has arguments for a program.
@@ -53,13 +58,13 @@ pub(super) fn refuse_flags(args: &Args, resolved: &Resolved) -> Result<(), Failu
 pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     check_flags(args, resolved)?;
     let (config, codec) = config_of(args, resolved)?;
-    let request = args.request_with(Bugs::NONE)?;
+    let request = request_of(args)?;
 
     let scratch = tempfile::tempdir()?;
     let mut setup = WorldSetup::new(config, codec, scratch.path().join("nodes"));
     setup.seed = args.seed;
     interrupt::listen()?;
-    let explorer = Explorer::new(setup, &args.budget(), interrupted);
+    let explorer = Explorer::new(setup, &request, interrupted);
     let mut explorer = explorer.map_err(|error| {
         if interrupted() {
             interrupt::failure()
@@ -71,13 +76,33 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let reporter = Reporter::begin(args, resolved, &[]);
     let options = args.options_with_storage(reporter.publisher.path())?;
     let deepening = Deepening::new(args, resolved, codec.name, request, options, &mut explorer);
-    let (mut searches, elapsed) = deepening.run()?;
-    for attempt in &mut searches {
+    let mut results = deepening.run()?;
+    for attempt in &mut results.searches {
         if let Some(counterexample) = &mut attempt.searched.counterexample {
-            counterexample.trace.header.command = Some(command_line::typed());
+            counterexample.header.command = Some(command_line::typed());
         }
     }
-    report::finish(reporter, codec.name, &explorer, &searches, elapsed)
+    report::finish(reporter, codec.name, &explorer, &results)
+}
+
+fn request_of(args: &Args) -> Result<ExploreRequest, Failure> {
+    let mut request = args.request_with(Bugs::NONE)?;
+    // A profile may set these for protocols.
+    request.budget.resends = 0;
+    request.budget.crash_within_steps = false;
+
+    // If any timer may fire, time may also pass once without one.
+    let timeouts = &mut request.budget.timeouts;
+    let may_fire =
+        timeouts.others != Some(0) || timeouts.named.iter().any(|(_, count)| *count != Some(0));
+    let is_open = timeouts
+        .named
+        .iter()
+        .all(|(name, _)| name != Programs::WAIT);
+    if may_fire && is_open && timeouts.named.len() < KINDS_MAX {
+        timeouts.named.push((Programs::WAIT.to_owned(), Some(1)));
+    }
+    Ok(request)
 }
 
 fn check_flags(args: &Args, resolved: &Resolved) -> Result<(), Failure> {
@@ -115,6 +140,10 @@ fn config_of(
     let codec = WorkloadCodec::find(workload).map_err(Failure::usage)?;
     let has_transactions = codec.name.starts_with("txn-");
     for (flag, applies) in [
+        (
+            "deep-states",
+            !Operations::of(codec.name).templates.is_empty(),
+        ),
         ("level", has_transactions),
         ("topology", codec.name == "broadcast"),
     ] {

@@ -1,61 +1,69 @@
 //! Describes the searches of a program for the report.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::json;
 use tribunal_audit::maelstrom::PROTOCOL;
-use tribunal_audit::maelstrom::explore::{Cause, Explorer, HORIZON, Halt, Operations, Statistics};
+use tribunal_audit::maelstrom::explore::{
+    Cause, Excuse, Explorer, HORIZON, Halt, Merge, Operations, Statistics, waits_of,
+};
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::{Atomicity, Cut};
+use tribunal_exploration::{Atomicity, Cut, Programs};
 use tribunal_report::summary::events;
 use tribunal_report::{Checked, Fact};
 use tribunal_simulator::explore;
 
-use super::super::bounds;
 use super::super::flags::Args;
 use super::super::report::{Reporter, Violation, why_incomplete};
 use super::super::scope::left_out;
-use super::deepening::Attempt;
+use super::super::{bounds, reached};
+use super::deepening::{Attempt, Results, Sample};
 use crate::cli::Exit;
-
-const DEPENDS_ON_CLOCKS: &str = "This depends on clocks: the same steps do not fail if all clocks run at the same rate. \
-    If the program relies on bounded drift, as a lease does, this may be no bug; test it with `tribunal audit maelstrom`.";
 
 pub(super) fn finish(
     mut reporter: Reporter<'_>,
     workload: &str,
     explorer: &Explorer,
-    searches: &[Attempt],
-    elapsed: Duration,
+    results: &Results,
 ) -> anyhow::Result<Exit> {
     let args = reporter.args;
+    let searches = &results.searches;
     let statistics = explorer.statistics();
     let counterexample = searches
         .iter()
         .find_map(|it| it.searched.counterexample.as_ref());
 
-    let mut halt = explorer.halt();
     let mut violations = Vec::new();
-    if let Some(found) = counterexample {
-        let remark = found.depends_on_clocks.then(|| DEPENDS_ON_CLOCKS.into());
-        violations.push(Violation::of_trace(&found.trace, Vec::from_iter(remark))?);
-        halt = None;
+    let mut halt = None;
+    let mut doubtful = None;
+    if let Some(trace) = counterexample {
+        violations.push(Violation::of_trace(trace, Vec::new())?);
+    } else {
+        halt = explorer.halt();
+        doubtful = explorer.doubtful();
     }
-    let doubts = match &halt {
-        Some(halt) => vec![Doubt::Incomplete(why_halted(halt))],
-        None => doubts(searches, &statistics),
+    let doubts = match (&halt, doubtful) {
+        (Some(halt), _) => vec![Doubt::Incomplete(why_halted(halt))],
+        (_, Some((trace, excuse))) => vec![Doubt::Incomplete(why_doubtful(
+            &trace.end.violated,
+            *excuse,
+        ))],
+        _ => [doubts(searches, &statistics), missing(args, results)].concat(),
     };
     let mut report = reporter.conclude(&violations, doubts);
 
     let command = args.program.command.join(" ");
     let nodes = counted(args.bounds.nodes.into(), "node");
-    let ran = format!("{command}, {nodes}, workload {workload}");
-    report.add_fact("ran", ran);
-    report.facts.extend(searches.iter().map(describe));
-    report.facts.push(executed(&statistics, elapsed));
+    report.add_fact("ran", format!("{command}, {nodes}, workload {workload}"));
+    report.facts.extend(searches.iter().flat_map(describe));
+    report.facts.extend(sampled(&results.sample));
+    report.facts.push(executed(&statistics, results.elapsed));
     if let Some(halt) = &halt {
         report.table = executions(halt);
+    } else if let Some((trace, _)) = doubtful {
+        report.facts.extend(reporter.store_doubtful(trace)?);
     } else if violations.is_empty() {
         report.checked = checked(workload, searches);
         report
@@ -63,30 +71,87 @@ pub(super) fn finish(
             .extend(scope(args, workload, searches, &statistics));
     }
 
-    let searches = searches.iter().map(|Attempt { budget, searched }| {
-        json!({"budget": budget, "progress": searched.found.progress, "cut": searched.found.cut, "events": searched.details.events})
-    });
+    let trace = counterexample.or(doubtful.map(|(trace, _)| trace));
     let json = json!({
         "protocol": args.protocol,
         "workload": workload,
         "answer": report.status.answer(),
-        "searches": Vec::from_iter(searches),
+        "searches": Vec::from_iter(searches.iter().map(json_of)),
+        "sample": results.sample,
         "program": statistics,
-        "assumed": assumptions(args),
+        "assumed": assumptions(args, searches),
         "halt": halt,
-        "violated": counterexample.map(|it| &it.trace.end.violated),
-        "steps": counterexample.map(|it| it.trace.end.steps),
-        "depends_on_clocks": counterexample.map(|it| it.depends_on_clocks),
-        "elapsed_ms": elapsed.as_millis() as u64,
+        "violated": trace.map(|it| &it.end.violated),
+        "steps": trace.map(|it| it.end.steps),
+        "depends_on_clocks": trace.map(|_| matches!(doubtful, Some((_, Excuse::ClockDrift)))),
+        "elapsed_ms": results.elapsed.as_millis() as u64,
     });
     Ok(reporter.finish(report, &json))
 }
 
+fn json_of(
+    Attempt {
+        budget, searched, ..
+    }: &Attempt,
+) -> serde_json::Value {
+    json!({
+        "budget": budget,
+        "progress": searched.found.progress,
+        "cut": searched.found.cut,
+        "events": searched.details.events,
+        "reached": searched.details.reached,
+    })
+}
+
+fn why_doubtful(violated: &str, excuse: Excuse) -> String {
+    match excuse {
+        Excuse::ClockDrift => format!(
+            "a counterexample to {violated} depends on clocks: its steps do not fail if all run at the same rate. That is a bug \
+             unless the program may rely on bounded drift, as a lease does; test it with `tribunal audit maelstrom`"
+        ),
+        Excuse::Horizon => format!(
+            "the nodes need longer to converge than a search waits, which is {} s; shorten their timers, or use `tribunal audit \
+             maelstrom`",
+            HORIZON.as_secs()
+        ),
+    }
+}
+
+/// Lists what the command as a whole has not done.
+fn missing(args: &Args, results: &Results) -> Vec<Doubt> {
+    let mut doubts = Vec::new();
+    if results.searches.is_empty() {
+        doubts.push(Doubt::Incomplete(
+            "no search was completed; allow more time (--budget)".to_owned(),
+        ));
+    }
+
+    let done = results.sample.deep_states;
+    if let Some(wanted) = args.deep_states.filter(|wanted| done < *wanted as u64) {
+        doubts.push(Doubt::Incomplete(format!(
+            "only {done} of {wanted} deep states were searched (--budget)"
+        )));
+    }
+
+    let mut furthest = results.sample.reached;
+    results
+        .searches
+        .iter()
+        .for_each(|it| furthest.add(it.searched.details.reached));
+    if results.expects_failover {
+        doubts.extend(reached::single_leader(furthest));
+    }
+    doubts
+}
+
 fn doubts(searches: &[Attempt], statistics: &Statistics) -> Vec<Doubt> {
     let mut doubts = Vec::new();
-    for Attempt { budget, searched } in searches {
+    for Attempt {
+        budget, searched, ..
+    } in searches
+    {
         for (name, count) in &budget.timeouts.named {
-            if *count != Some(0) && !statistics.timers.contains(name) {
+            if *count != Some(0) && name != Programs::WAIT && !statistics.timers.contains(name) {
                 doubts.push(Doubt::Incomplete(format!(
                     "no node had a timer `{name}`; a timer is named after the type of its first message"
                 )));
@@ -99,6 +164,9 @@ fn doubts(searches: &[Attempt], statistics: &Statistics) -> Vec<Doubt> {
         }
 
         let cut = searched.found.cut.as_ref();
+        if cut.is_none() {
+            doubts.extend(reached::unread_write(budget, searched.details.reached));
+        }
         doubts.extend(explore::doubts(cut, &searched.details, |cut| match cut {
             Cut::Unanswered(operations) => format!(
                 "`{}` never succeeded; allow more timeouts (--timeouts)",
@@ -111,15 +179,44 @@ fn doubts(searches: &[Attempt], statistics: &Statistics) -> Vec<Doubt> {
     doubts
 }
 
-fn describe(attempt: &Attempt) -> Fact {
-    let Attempt { budget, searched } = attempt;
+fn describe(attempt: &Attempt) -> Vec<Fact> {
+    let Attempt {
+        budget,
+        searched,
+        is_sample,
+    } = attempt;
+    if *is_sample {
+        return vec![Fact::new("found by", "a random run with partitions")];
+    }
+
     let states = counted(searched.found.progress.distinct as u64, "state");
     let label = if attempt.is_complete() {
         "exhausted"
     } else {
         "searched"
     };
-    Fact::new(label, format!("{states}: {}", bounds::describe(budget)))
+    let mut facts = vec![Fact::new(
+        label,
+        format!("{states}: {}", bounds::describe(budget)),
+    )];
+    if searched.counterexample.is_none() {
+        facts.push(Fact::new(
+            "reached",
+            reached::describe(searched.details.reached),
+        ));
+    }
+    facts
+}
+
+fn sampled(sample: &Sample) -> Option<Fact> {
+    let text = format!(
+        "{} with partitions, and {} around {} of them, which is no proof; reached {}",
+        counted(sample.runs, "random run"),
+        counted(sample.states, "state"),
+        sample.deep_states,
+        reached::describe(sample.reached)
+    );
+    (sample.runs > 0).then(|| Fact::new("sampled", text))
 }
 
 fn executed(statistics: &Statistics, elapsed: Duration) -> Fact {
@@ -167,7 +264,7 @@ fn scope(args: &Args, workload: &str, searches: &[Attempt], statistics: &Statist
             .flat_map(events::facts),
     );
 
-    facts.push(Fact::new("assumed", assumptions(args).join("\n")));
+    facts.push(Fact::new("assumed", assumptions(args, searches).join("\n")));
     if searches
         .iter()
         .all(|it| it.budget.grain != Atomicity::Packets)
@@ -186,7 +283,7 @@ fn scope(args: &Args, workload: &str, searches: &[Attempt], statistics: &Statist
     facts
 }
 
-fn assumptions(args: &Args) -> Vec<String> {
+fn assumptions(args: &Args, searches: &[Attempt]) -> Vec<String> {
     let mut assumed = vec![
         format!(
             "one schedule of threads and one stream of random numbers in each node (--seed {})",
@@ -200,7 +297,55 @@ fn assumptions(args: &Args) -> Vec<String> {
     if args.bounds.crashes > 0 {
         assumed.push("nodes crash between inputs, and keep their files".to_owned());
     }
+    if searches
+        .iter()
+        .all(|it| waits_of(&it.budget.timeouts) == Some(0))
+    {
+        assumed.push("no time passes between timeouts".to_owned());
+    }
+    if searches
+        .iter()
+        .any(|it| it.searched.details.events.is_none() && it.searched.details.reached.leaders > 1)
+    {
+        assumed.push("a write that completes without the first leader has a second one".to_owned());
+    }
+    if searches.iter().any(|it| it.searched.has_cut_loop) {
+        assumed.push("a message that is forwarded in a loop is lost after two rounds".to_owned());
+    }
+    assumed.extend(guesses(searches));
     assumed
+}
+
+/// Describes the merges that were guessed, and checked only by a sample.
+fn guesses(searches: &[Attempt]) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut ignored = Vec::new();
+    let mut renamed = Vec::new();
+    for merge in BTreeSet::from_iter(searches.iter().flat_map(|it| &it.searched.merged_by)) {
+        match merge {
+            Merge::Ignored(kind) => ignored.push(kind.as_str()),
+            Merge::Renamed(kind) => renamed.push(kind.as_str()),
+            Merge::Waited => lines.push(
+                "a wait that changes neither the next step nor the next timeout changes nothing"
+                    .to_owned(),
+            ),
+            Merge::Printed | Merge::Folder => {}
+        }
+    }
+
+    if !ignored.is_empty() {
+        lines.push(format!(
+            "these change nothing if the node seems to ignore them (--reduce=-moot): {}",
+            ignored.join(", ")
+        ));
+    }
+    if !renamed.is_empty() {
+        lines.push(format!(
+            "the msg_id of these only names their reply (--reduce=-inert): {}",
+            renamed.join(", ")
+        ));
+    }
+    lines
 }
 
 /// Lists the properties for JUnit.

@@ -1,0 +1,147 @@
+//! Tracks how far the paths of a search get: how many nodes lead, whether a write completes, and whether it is read.
+//!
+//! For example, every state of a Raft with one timeout may be correct. But no path has a second leader, so the search says
+//! nothing about votes.
+//!
+//! Milestones are not part of a state. A state keeps those of the first path to it, so the result is a lower bound.
+
+use serde::Serialize;
+use tribunal_histories::{
+    EventRecord, Kind, NodeId, NodeSet, Observation, Process, Role, fingerprint,
+};
+
+/// The bits of a [`Reached`]. From `LEADERS_SHIFT` on, there is one for each number of leaders.
+const WRITE: u64 = 1;
+const READ_AFTER_WRITE: u64 = 2;
+const LEADERS_SHIFT: u32 = 2;
+
+/// The operations and micro-operations that write, and those that read.
+const WRITES: [&str; 10] = [
+    "write",
+    "w",
+    "cas",
+    "append",
+    "delete",
+    "propose",
+    "transfer",
+    "add",
+    "broadcast",
+    "send",
+];
+const READS: [&str; 4] = ["read", "r", "local-read", "final-read"];
+
+/// The furthest that the paths of a search got.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Reached {
+    /// The most different nodes that led on one path.
+    pub leaders: u32,
+    /// True if a write completed.
+    pub write: bool,
+    /// True if a read succeeded that began after a write of its key had completed.
+    pub read_after_write: bool,
+}
+
+impl Reached {
+    pub(super) fn from_bits(bits: u64) -> Self {
+        Self {
+            leaders: (bits >> LEADERS_SHIFT).checked_ilog2().unwrap_or(0),
+            write: bits & WRITE != 0,
+            read_after_write: bits & READ_AFTER_WRITE != 0,
+        }
+    }
+
+    /// Adds what another search has reached.
+    pub fn add(&mut self, other: Self) {
+        self.leaders = self.leaders.max(other.leaders);
+        self.write |= other.write;
+        self.read_after_write |= other.read_after_write;
+    }
+}
+
+/// The progress of one path. Sets of clients are bits.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Milestones {
+    /// See [`Programs::first_leader`](crate::Programs::first_leader).
+    pub(super) first_leader: Option<NodeId>,
+    /// The clients during whose operation the first leader has taken no step.
+    bypassing: u64,
+    /// True once a write has completed without the first leader, so another node must lead.
+    has_successor: bool,
+    leaders: NodeSet,
+    /// The fingerprints of the first keys that were written.
+    written: [Option<u32>; 3],
+    /// The clients that are reading one of those keys.
+    readers: u64,
+    has_read: bool,
+}
+
+impl Milestones {
+    pub(super) fn observe(&mut self, observation: &Observation<'_>) {
+        if observation.view.role == Role::Leader {
+            self.leaders.insert(observation.node);
+        }
+        if self.first_leader == Some(observation.node) {
+            self.bypassing = 0;
+        }
+    }
+
+    pub(super) fn client_event(&mut self, event: &EventRecord) {
+        let Process::Client(client) = event.process else {
+            return;
+        };
+        let client = 1_u64.unbounded_shl(client);
+
+        if event.kind == Kind::Invoke {
+            self.bypassing |= client;
+            self.readers &= !client;
+            if keys(event, &READS).any(|key| self.written.contains(&Some(key))) {
+                self.readers |= client;
+            }
+        } else if event.kind == Kind::Ok {
+            self.has_read |= self.readers & client != 0;
+            for key in keys(event, &WRITES) {
+                self.has_successor |= self.bypassing & client != 0;
+                if let Some(slot) = self
+                    .written
+                    .iter_mut()
+                    .find(|slot| slot.is_none_or(|it| it == key))
+                {
+                    *slot = Some(key);
+                }
+            }
+        }
+    }
+
+    /// Returns bits whose union over all paths is a [`Reached`].
+    pub(super) fn bits(&self) -> u64 {
+        let leaders = match self.first_leader {
+            Some(_) => 1 + u32::from(self.has_successor),
+            None => self.leaders.len() as u32,
+        };
+        let write = if self.written[0].is_some() { WRITE } else { 0 };
+        let read = if self.has_read { READ_AFTER_WRITE } else { 0 };
+        1_u64.unbounded_shl(LEADERS_SHIFT + leaders) | write | read
+    }
+}
+
+/// Returns the fingerprints of the keys that an operation accesses with one of these functions.
+fn keys(event: &EventRecord, functions: &[&str]) -> impl Iterator<Item = u32> {
+    let parts = if &*event.function == "txn" {
+        event.value.as_items()
+    } else {
+        None
+    };
+    let parts = parts
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|part| match part.as_items()? {
+            [function, key, ..] => Some((function.as_name()?, key)),
+            _ => None,
+        });
+
+    parts
+        .chain([(&*event.function, &event.key)])
+        .filter(|(function, _)| functions.contains(function))
+        .map(|(_, key)| fingerprint(key) as u32)
+}

@@ -1,0 +1,157 @@
+//! Steps that come before a search, as `--begin` takes them: the first election, or a random run with partitions.
+
+use std::iter::repeat_n;
+
+use tribunal_engine::plan::generator::Call;
+use tribunal_histories::NodeId;
+use tribunal_protocols::draw::{Domain, Draw};
+
+use super::super::members::{Members, Node};
+use super::operations::Operations;
+
+/// The most timeouts that are tried before a first write, and after it.
+const ELECTION_TIMEOUTS_MAX: usize = 3;
+const OPERATION_TIMEOUTS_MAX: usize = 2;
+
+/// A random run has this many phases, each with one partition and one active node.
+const PHASES: usize = 6;
+
+/// The timeouts that a program needs to complete its first write, if no message is lost.
+#[derive(Clone, Copy, Debug)]
+pub struct Opening {
+    /// The node that has the timeouts and gets the write.
+    pub(super) node: Node,
+    /// The timeouts before the write. If there are any, they are taken to elect the node.
+    pub election_timeouts: usize,
+    /// The timeouts after it, as for a heartbeat that carries the entry.
+    pub operation_timeouts: usize,
+    /// True if the program prints who leads.
+    pub reports_leaders: bool,
+}
+
+impl Opening {
+    /// Lists the openings to try: the shortest first, and among those the one that needs the fewest timeouts per write.
+    pub(super) fn candidates(members: Members) -> Vec<Self> {
+        let mut all = Vec::new();
+        for node in members.all() {
+            for operation_timeouts in 0..=OPERATION_TIMEOUTS_MAX {
+                all.extend((0..=ELECTION_TIMEOUTS_MAX).map(|election_timeouts| Self {
+                    node,
+                    election_timeouts,
+                    operation_timeouts,
+                    reports_leaders: false,
+                }));
+            }
+        }
+        all.sort_by_key(|it| it.election_timeouts + it.operation_timeouts);
+        all
+    }
+
+    /// Returns the node that the opening elects, if it has an election.
+    pub fn leader(&self) -> Option<NodeId> {
+        (self.election_timeouts > 0).then_some(self.node.id)
+    }
+
+    pub fn election(&self) -> Vec<String> {
+        fire(self.node, self.election_timeouts).collect()
+    }
+
+    /// Returns the steps up to the end of a first write.
+    pub(super) fn with_write(&self, write: &str) -> Vec<String> {
+        let mut steps = self.election();
+        steps.push(format!("invoke {} {write}", self.node));
+        steps.extend(fire(self.node, self.operation_timeouts));
+        steps
+    }
+
+    /// Draws a run with operations, partitions and changes of leader. It ends without a partition.
+    pub(super) fn random_run(
+        &self,
+        members: Members,
+        templates: &[&str],
+        seed: u64,
+        number: u64,
+    ) -> Vec<String> {
+        let mut draw = Draw::keyed(seed, Domain::Choice, number, 0);
+        let nodes = Vec::from_iter(members.all());
+        let mut steps = self.election();
+        let mut active = self.node;
+        let mut value = 0;
+
+        for phase in 0..PHASES {
+            let isolated = nodes.get(draw.index(nodes.len() + 1));
+            steps.extend(isolated.map(|node| format!("isolate {node}")));
+            // A candidate that has missed a term needs two attempts.
+            if phase > 0 {
+                active = *draw.pick(&nodes);
+                steps.extend(fire(active, self.election_timeouts.max(1) * draw.index(3)));
+            }
+
+            for _ in 0..=draw.index(3) {
+                let template = if value == 0 {
+                    &templates[0]
+                } else {
+                    draw.pick(templates)
+                };
+                let to = if draw.index(4) == 0 {
+                    *draw.pick(&nodes)
+                } else {
+                    active
+                };
+                let old = value.max(1) - draw.index(2);
+                value += usize::from(template.contains("NEW"));
+
+                steps.push(format!(
+                    "invoke {to} {}",
+                    Operations::filled(template, old, value)
+                ));
+                if draw.index(4) > 0 {
+                    steps.extend(fire(active, self.operation_timeouts));
+                }
+            }
+            steps.extend(isolated.map(|_| "heal".to_owned()));
+        }
+        steps
+    }
+}
+
+fn fire(node: Node, times: usize) -> impl Iterator<Item = String> {
+    repeat_n(format!("fire {node}"), times)
+}
+
+/// Returns steps in the terms of the search. Each operation adds a client to `calls`.
+pub(super) fn translate(
+    steps: &[String],
+    members: Members,
+    operations: &Operations,
+    calls: &mut Vec<Vec<Call>>,
+) -> Result<Vec<String>, String> {
+    let mut translated = Vec::new();
+    for step in steps {
+        let words = Vec::from_iter(step.trim().splitn(3, ' '));
+        match (
+            &words[..],
+            words.get(1).and_then(|name| members.named(name)),
+        ) {
+            (["heal"], _) => translated.push("heal".to_owned()),
+            (["fire", _], Some(node)) => translated.push(format!("fire {}", node.id)),
+            (["isolate", _], Some(node)) => {
+                let all = Vec::from_iter(members.all().map(|it| it.id.to_string())).join(" ");
+                translated.extend([
+                    format!("cut {}→{all}", node.id),
+                    format!("cut {all}→{}", node.id),
+                ]);
+            }
+            (["invoke", _, text], Some(node)) => {
+                translated.push(format!("invoke c{}→{} #1 {text}", calls.len(), node.id));
+                calls.push(vec![operations.parse(text)?]);
+            }
+            _ => {
+                return Err(format!(
+                    "`{step}` is not a step for --begin; expected `fire n0`, `invoke n0 OPERATION`, `isolate n0` or `heal`"
+                ));
+            }
+        }
+    }
+    Ok(translated)
+}

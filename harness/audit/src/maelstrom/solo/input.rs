@@ -1,0 +1,126 @@
+//! The inputs and outputs of a node that runs alone, as they pass to and from its driver.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::super::members::Members;
+use super::super::message::{Endpoint, Message};
+use super::super::setup::Config;
+
+/// The argument with which this program runs as the driver.
+pub const DRIVER: &str = "maelstrom-driver";
+
+/// The file with the [`Job`].
+pub(in crate::maelstrom) const JOB_FILE: &str = "job.json";
+
+/// The most [waits](Output::waits) of a timeout.
+pub(in crate::maelstrom) const WAITS_MAX: u64 = 2;
+
+/// The longest timeout.
+pub const HORIZON: Duration = Duration::from_secs(10);
+
+/// The rest of a line with this marker is the whole state of a node.
+const STATE_MARKER: &str = "tribunal-state:";
+
+/// A message as nodes read and write it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(in crate::maelstrom) struct Wire {
+    pub(in crate::maelstrom) src: Arc<str>,
+    pub(in crate::maelstrom) dest: Arc<str>,
+    pub(in crate::maelstrom) body: Arc<str>,
+}
+
+impl Wire {
+    pub(in crate::maelstrom) fn new(from: Endpoint, to: Endpoint, body: &str) -> Self {
+        Self {
+            src: from.to_string().into(),
+            dest: to.to_string().into(),
+            body: body.into(),
+        }
+    }
+
+    pub(in crate::maelstrom) fn of(message: &Message) -> Self {
+        Self::new(message.from, message.to, &message.body)
+    }
+
+    pub(in crate::maelstrom) fn to_message(&self, members: Members) -> Message {
+        let end =
+            |name| Endpoint::named(name, members).expect("the name was made from an endpoint");
+        Message {
+            from: end(&self.src),
+            to: end(&self.dest),
+            ordinal: 0,
+            id: 0,
+            body: self.body.to_string(),
+        }
+    }
+}
+
+impl fmt::Display for Wire {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}→{} {}", self.src, self.dest, self.body)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(in crate::maelstrom) enum Input {
+    /// The process starts, and gets `init`.
+    Start,
+    Kill,
+    Deliver(Wire),
+    /// Time passes until the node sends a message, prints an event or a new state, or reaches the [`HORIZON`].
+    Timeout,
+    /// This much time passes, whatever the node does.
+    Wait(Duration),
+    /// Time passes until just before a deadline: this one of the [waits](Output::waits) that a timeout would show here.
+    Approach(usize),
+}
+
+impl fmt::Display for Input {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Start => f.write_str("start"),
+            Self::Kill => f.write_str("kill"),
+            Self::Deliver(message) => message.fmt(f),
+            Self::Timeout => f.write_str("timeout"),
+            Self::Wait(time) => write!(f, "wait {time:?}"),
+            Self::Approach(index) => write!(f, "wait until just before deadline {}", index + 1),
+        }
+    }
+}
+
+/// What a node did after one input.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::maelstrom) struct Output {
+    pub(in crate::maelstrom) sent: Vec<Wire>,
+    pub(in crate::maelstrom) stderr: String,
+    pub(in crate::maelstrom) elapsed: Duration,
+    /// For a timeout, the times that can pass without it: until just before the node wakes, and until just before it acts.
+    pub(in crate::maelstrom) waits: Vec<Duration>,
+    /// For a timeout, the longest time for which the node was seen to sleep.
+    pub(in crate::maelstrom) longest_sleep: Duration,
+    /// True once it has answered `init`.
+    pub(in crate::maelstrom) is_ready: bool,
+    /// A digest of its folder, if the job asks for it.
+    pub(in crate::maelstrom) folder: Option<u64>,
+    /// The sentences about a violation of Maelstrom's protocol. Later inputs then only repeat them.
+    pub(in crate::maelstrom) violation: Option<Vec<String>>,
+}
+
+/// Returns the last state in a part of a node's standard error.
+pub(in crate::maelstrom) fn printed_state(stderr: &str) -> Option<&str> {
+    stderr.rsplit_once(STATE_MARKER)?.1.lines().next()
+}
+
+/// The driver's task, up to the snapshot.
+#[derive(Serialize, Deserialize)]
+pub(in crate::maelstrom) struct Job {
+    pub(in crate::maelstrom) config: Config,
+    pub(in crate::maelstrom) seed: u64,
+    pub(in crate::maelstrom) node: usize,
+    pub(in crate::maelstrom) digests_folder: bool,
+    pub(in crate::maelstrom) inputs: Vec<Input>,
+}

@@ -1,0 +1,89 @@
+//! Says how far the paths of a search got, and what a pass still needs.
+
+use tribunal_engine::conclude::Doubt;
+use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
+use tribunal_engine::util::quantity::counted;
+use tribunal_exploration::{Budget, Reached};
+
+/// Returns `2 leaders, a completed write, and a read after it`.
+pub(super) fn describe(reached: Reached) -> String {
+    let leaders = match reached.leaders {
+        0 => "no known leader".to_owned(),
+        count => counted(count.into(), "leader"),
+    };
+    let operations = if reached.read_after_write {
+        "a completed write, and a read after it"
+    } else if reached.write {
+        "a completed write, but no read after it"
+    } else {
+        "and no completed write"
+    };
+    format!("{leaders}, {operations}")
+}
+
+/// Returns a doubt if the clients could read a key after writing it, but did so on no path.
+pub(super) fn unread_write(budget: &Budget, reached: Reached) -> Option<Doubt> {
+    let accesses = |function: &str| {
+        let mut found = Vec::new();
+        for (client, operations) in budget.operations.iter().enumerate() {
+            for (index, operation) in operations.iter().enumerate() {
+                let mut words = operation.split_whitespace();
+                if words.next() == Some(function) {
+                    found.push((client, index, words.next()));
+                }
+            }
+        }
+        found
+    };
+
+    let reads = accesses("read");
+    let is_possible = accesses("write")
+        .into_iter()
+        .any(|(writer, written_at, written)| {
+            reads.iter().any(|&(reader, read_at, key)| {
+                key == written && (reader != writer || read_at > written_at)
+            })
+        });
+    (is_possible && !reached.read_after_write).then(|| {
+        let workload = "explore".to_owned();
+        unmet(
+            Obligation::DataRead { workload },
+            "no read succeeded after a completed write; allow more timeouts (--timeouts)",
+        )
+    })
+}
+
+/// Returns a doubt if a program that elects a leader never elected another.
+pub(super) fn single_leader(reached: Reached) -> Option<Doubt> {
+    let why = "no second leader was reached; allow more time (--budget), or give the steps to one (--begin)";
+    (reached.leaders < 2).then(|| unmet(Obligation::Leader, why))
+}
+
+fn unmet(obligation: Obligation, why: &str) -> Doubt {
+    Doubt::Unmet(Unmet::new(obligation, Cause::Explained(why.to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::run::explore::Args;
+
+    #[test]
+    fn a_read_is_required_only_where_it_can_follow_a_write() {
+        for (clients, is_required) in [
+            ("'write x 1; read x'", true),
+            ("'read x' --client 'write x 1'", true),
+            ("'read x; write x 1'", false),
+            ("'write x 1; read y'", false),
+        ] {
+            let budget = Args::of_words("raft", &format!("--client {clients}"))
+                .unwrap()
+                .budget();
+            assert_eq!(
+                unread_write(&budget, Reached::default()).is_some(),
+                is_required,
+                "{clients}"
+            );
+        }
+    }
+}
