@@ -50,6 +50,7 @@ release         audits     20       the archive, the wheel and the CI recipes
 matrix          tests      60       the slow cells of the fault matrix, and its product with other features
 matrix-fuse     tests      20       its disk faults in real time
 random          tests      60       property tests with more cases and a new seed
+workers         tests      10       one search on 1 to 8 processes, also after a kill
 specifications  tests      60       exploration against the state counts of TLA+ specifications
 maelstrom       tests      45       that runs of Maelstrom programs are deterministic
 programs        tests      20       explore maelstrom on whole implementations, with and without mistakes
@@ -111,6 +112,7 @@ run_step() {
         tribunal spread --quiet --nodes 8,16,64 --trials 100
         ;;
     states) ci/tests/exploration.sh "$TRIBUNAL" ${QUICK:+short} ;;
+    workers) ci/tests/workers.py "$TRIBUNAL" ;;
     searches) tribunal explore "$(size all gossip)" --all-searches --time 30m ;;
     long-searches) ci/tests/long-searches.sh "$TRIBUNAL" ;;
     reductions) ci/tests/reductions.sh "$TRIBUNAL" "$(size 1 20)" ;;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Two rounds of a campaign of audits on a real Slurm with one node. The second round must continue from the merged corpus
-# of the first, and a third campaign must find a planted bug. Slurm runs in a network of its own, which needs root.
+# of the first, and a third campaign must find a planted bug. Before them, two workers make one search.
+# Slurm runs in a network of its own, which needs root.
 # usage: ci/tests/slurm.sh path/to/tribunal
 set -euo pipefail
 . "$(dirname "$0")/../lib.sh"
@@ -61,6 +62,14 @@ run() {
         exits "$2" "$tribunal" campaign merge "$1" >merge.log 2>&1
 }
 runs() { jq --exit-status 'first(.. | .runs? | numbers)' "$1"; }
+
+search=(explore paxos --search safety)
+"$tribunal" campaign plan 'one search' --shards 2 -- "${search[@]}" >plan.log
+run 'one search' 0 || fail "the search is not valid"
+alone=$("$tribunal" "${search[@]}" --message-format json | jq .exploration.progress.distinct)
+together=$("$tribunal" campaign merge 'one search' --message-format json | jq '.searches[0].visited')
+[ "$together" = "$alone" ] || fail "the workers visited $together states, and one process $alone"
+echo "two workers visited $together states"
 
 plan first --seeds 0..4
 run first 0 || fail "the first round is not valid"

@@ -22,7 +22,7 @@ use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 use super::limits::{Limits, field};
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
-use super::schedulers::{resubmit, shell_word};
+use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, FindingResult, PartResult};
 use crate::cli::run::explore;
 use crate::cli::{Exit, Failure};
@@ -55,6 +55,9 @@ pub(super) struct Merged {
     /// For each setting, what its runs have shown. Each item has the first shard that showed it.
     shown: SortedMap<usize, SortedMap<String, usize>>,
     shards: usize,
+    /// True if the shards run as workers, and so only all together.
+    #[serde(skip)]
+    has_workers: bool,
     /// For each divided search, the sum of its shards.
     #[serde(skip)]
     searches: SortedMap<usize, ShardSummary>,
@@ -118,6 +121,7 @@ impl Merged {
     pub(super) fn read(plan: &ShardPlan, directory: &Path) -> Result<Self, Failure> {
         let mut merged = Self {
             shards: plan.shards,
+            has_workers: has_worker_jobs(directory),
             ..Self::default()
         };
 
@@ -206,7 +210,7 @@ impl Merged {
             None => drop(self.searches.insert(cell, share.clone())),
             Some(all) if all.search == share.search => all.merge(share),
             Some(_) => {
-                let why = "different builds have divided a search differently; run all shards with the same build";
+                let why = "the shards have divided a search differently; run all with the same build, and all or none as workers";
                 self.unknown.insert(why.to_owned());
             }
         }
@@ -216,6 +220,10 @@ impl Merged {
     fn repetition(&self) -> impl Iterator<Item = Fact> {
         let searches = self.searches.values().filter(|_| self.failures.is_empty());
         searches.map(|all| {
+            if all.is_disjoint {
+                return Fact::new("searched", counted(all.states, "distinct state"));
+            }
+
             let distinct = all.distinct().max(1);
             let text = format!(
                 "about {}; the shards visited {} in all, {:.1} times as many",
@@ -418,11 +426,19 @@ impl Merged {
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.add_fact("missing", &missing);
-            report.add_link(
-                "next",
-                format!("{program} campaign run {place} --shards {missing}"),
-            );
-            report.add_link("or", resubmit(&self.missing, directory));
+            let (flag, slurm) = if self.has_workers {
+                (
+                    format!("--jobs {}", self.shards),
+                    format!("sbatch {place}/slurm.sh"),
+                )
+            } else {
+                (
+                    format!("--shards {missing}"),
+                    resubmit(&self.missing, directory),
+                )
+            };
+            report.add_link("next", format!("{program} campaign run {place} {flag}"));
+            report.add_link("or", slurm);
         } else if self.shards > 1 && self.shown.values().any(|shown| !shown.is_empty()) {
             report.add_fact("saturation", self.saturation());
         }

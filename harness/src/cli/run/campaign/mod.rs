@@ -4,6 +4,8 @@
 //! The result of a shard depends only on this program, the plan and the shard's number. The shard writes a single file,
 //! either completely or not at all. So it may run twice, on any machine that sees the plan's directory. [`merged`]
 //! combines the files in any order.
+//!
+//! The shards of a divided search run as workers where they can reach each other. They then need to run at the same time.
 
 mod limits;
 mod merged;
@@ -12,6 +14,8 @@ mod plan;
 mod schedulers;
 mod shard;
 
+use std::io;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::util::quantity::counted;
@@ -22,6 +26,7 @@ use tribunal_report::terminal::{Detail, print, print_report};
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::report::publish::Publisher;
+use crate::cli::run::explore;
 use crate::cli::{
     Exit, Failure, MessageFormat, Resolved, in_parallel, interrupt, unless_interrupted,
 };
@@ -93,6 +98,10 @@ enum CampaignCommand {
         directory: PathBuf,
         /// The number of the shard, starting at 0
         shard: usize,
+        /// The addresses of all shards of a divided search, comma-separated. They then run at the same time, as workers that
+        /// share its states. They need a trusted network
+        #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = explore::peer)]
+        peers: Vec<String>,
     },
     /// Run the missing shards on this machine
     #[command(with_help = help(&[RUN], &["shards", "jobs", "expect", "quiet"]))]
@@ -102,7 +111,8 @@ enum CampaignCommand {
         /// Run only these shards, such as 3,17-19
         #[arg(long, value_name = "LIST", value_parser = numbers)]
         shards: Option<Numbers>,
-        /// Number of parallel shards. Each uses as many cores as its command does
+        /// Number of parallel shards. Each uses as many cores as its command does. With one for each shard of a divided search,
+        /// they run as workers
         #[arg(short, long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u16).range(1..))]
         jobs: u16,
         #[command(flatten)]
@@ -164,18 +174,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             let plan = ShardPlan::new(&args.command, &args.grid, args.shards as usize)?;
             begin(&plan, &args.directory)
         }
-        CampaignCommand::RunShard { directory, shard } => {
-            let plan = ShardPlan::read(directory)?;
-            if *shard >= plan.shards {
-                let why = format!(
-                    "there is no shard {shard}; choose one from 0 to {}",
-                    plan.shards - 1
-                );
-                return Err(Failure::usage(why).into());
-            }
-            shard::run(&plan, directory, *shard)?;
-            Ok(Exit::Valid)
-        }
+        CampaignCommand::RunShard {
+            directory,
+            shard,
+            peers,
+        } => run_shard(directory, *shard, peers),
         CampaignCommand::Run {
             directory,
             shards,
@@ -184,7 +187,8 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         } => {
             let (plan, Merged { mut missing, .. }) = read(directory)?;
             missing.retain(|shard| shards.as_ref().is_none_or(|only| only.contains(shard)));
-            let all_ran = run_shards(&plan, directory, missing, usize::from(*jobs), report.quiet)?;
+            let is_whole = shards.is_none() && !missing.is_empty();
+            let all_ran = run_shards(&plan, directory, missing, is_whole, *jobs, report.quiet)?;
 
             let merged = Merged::read(&plan, directory)?;
             let exit = unless_interrupted(if all_ran {
@@ -227,6 +231,36 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 }
 
+fn run_shard(directory: &Path, shard: usize, peers: &[String]) -> anyhow::Result<Exit> {
+    let plan = ShardPlan::read(directory)?;
+    let why = if shard >= plan.shards {
+        format!(
+            "there is no shard {shard}; choose one from 0 to {}",
+            plan.shards - 1
+        )
+    } else if !peers.is_empty() && !plan.suits_workers() {
+        "the shards of this plan are independent; leave out --peers".to_owned()
+    } else if !peers.is_empty() && peers.len() != plan.shards {
+        format!(
+            "--peers needs an address for each of the {} shards",
+            plan.shards
+        )
+    } else {
+        return shard::run(&plan, directory, shard, peers).map(|()| Exit::Valid);
+    };
+    Err(Failure::usage(why).into())
+}
+
+/// Returns addresses with ports that are free now.
+fn loopback_addresses(count: usize) -> io::Result<Vec<String>> {
+    let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
+    let listeners = listeners.collect::<io::Result<Vec<_>>>()?;
+    listeners
+        .iter()
+        .map(|it| Ok(it.local_addr()?.to_string()))
+        .collect()
+}
+
 /// Prints the report on a campaign, and stores it in a run folder with the shortest trace of each failure.
 fn publish(
     merged: &Merged,
@@ -249,12 +283,27 @@ fn begin(plan: &ShardPlan, directory: &Path) -> anyhow::Result<Exit> {
     plan.write(directory)?;
     schedulers::write(plan, directory)?;
     let place = schedulers::shell_word(directory);
+    let idle = (0..plan.shards)
+        .filter(|shard| plan.parts(*shard).is_empty())
+        .count();
+    if idle > 0 {
+        note(&format!(
+            "note: {idle} of {} shards have nothing to do, because the command cannot be divided further",
+            plan.shards
+        ));
+    }
+
+    let jobs = if plan.suits_workers() {
+        format!(" --jobs {}", plan.shards)
+    } else {
+        String::new()
+    };
     print(&format!(
         "{} of {} in {place}\n\n\
          Slurm        sbatch {place}/slurm.sh\n\
          Kubernetes   kubectl apply -f {place}/kubernetes.yaml\n\
          GitHub       {place}/github.yml, as a workflow\n\
-         here         tribunal campaign run {place}\n\n\
+         here         tribunal campaign run {place}{jobs}\n\n\
          then         tribunal campaign merge {place}",
         counted(plan.shards as u64, "shard"),
         counted(plan.cells.len() as u64, "setting"),
@@ -262,17 +311,28 @@ fn begin(plan: &ShardPlan, directory: &Path) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// Runs shards, several at a time. Returns whether all of them have a result.
+/// Runs shards, several at a time. Returns whether all of them have a result. If the user has asked for the
+/// whole plan, and all its shards can run at once, they are the workers of its searches.
 fn run_shards(
     plan: &ShardPlan,
     directory: &Path,
     shards: Numbers,
-    jobs: usize,
+    is_whole: bool,
+    jobs: u16,
     quiet: bool,
 ) -> anyhow::Result<bool> {
     interrupt::listen()?;
-    let shards: Vec<usize> = shards.into_iter().collect();
-    let run = |number: &usize| (*number, shard::run(plan, directory, *number));
+    let jobs = usize::from(jobs);
+    let (shards, peers) = if is_whole && plan.suits_workers() && jobs >= plan.shards {
+        (
+            Vec::from_iter(0..plan.shards),
+            loopback_addresses(plan.shards)?,
+        )
+    } else {
+        (Vec::from_iter(shards), Vec::new())
+    };
+
+    let run = |number: &usize| (*number, shard::run(plan, directory, *number, &peers));
     let ended = in_parallel(jobs, &shards, run, |(number, ended)| match ended {
         Ok(()) if quiet => {}
         Ok(()) => note(&format!("finished shard {number} of {}", plan.shards)),

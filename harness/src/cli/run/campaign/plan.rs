@@ -64,6 +64,12 @@ impl SeedlessCommand {
         Some(Digest::default().then(&fs::read(args.file).ok()?))
     }
 
+    pub(super) fn has_flag(&self, flag: &str) -> bool {
+        self.arguments
+            .iter()
+            .any(|word| word.split('=').next() == Some(flag))
+    }
+
     /// Returns the arguments with more flags. These come before the command of a program after `--`.
     pub(super) fn with(&self, flags: &[String]) -> Vec<String> {
         let end = self.arguments.iter().position(|word| word == "--");
@@ -125,7 +131,7 @@ impl ShardPlan {
             cells = cells.into_iter().flat_map(with_values).collect();
         }
 
-        // Shards of one search repeat some of each other's work, so whole searches are dealt out if there are enough.
+        // Dividing a search has a cost, so whole searches are dealt out if there are enough.
         if kind == "explore" && cells.len() < shards {
             for cell in &mut cells {
                 let args = explore::Args::parse(&cell.arguments[1..]);
@@ -201,6 +207,15 @@ impl ShardPlan {
             }
         };
         self.cells.iter().enumerate().filter_map(share).collect()
+    }
+
+    /// Returns whether its shards can run as workers, which make each search together.
+    pub(super) fn suits_workers(&self) -> bool {
+        let suits =
+            |cell: &SeedlessCommand| cell.is_divided && !cell.has_flag("--checkpoint-every");
+        self.shards <= explore::WORKERS_MAX
+            && !self.cells.is_empty()
+            && self.cells.iter().all(suits)
     }
 
     /// Returns a plan with the same settings and the next seeds. The total number of seeds is the same, but settings

@@ -18,6 +18,9 @@ const GITHUB_JOBS: usize = 20;
 /// The most tasks in a Slurm array if `MaxArraySize` is not set, because task numbers must be below 1,001.
 const SLURM_TASKS: usize = 1_001;
 
+/// The restarts after which Kubernetes gives a search up. If one worker ends, all of them restart.
+const RESTARTS_PER_WORKER: usize = 10;
+
 pub(super) fn write(plan: &ShardPlan, directory: &Path) -> Result<(), Failure> {
     let whole = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
     for (name, text) in [
@@ -39,6 +42,12 @@ fn in_repository(folder: &Path) -> Option<&Path> {
         .ancestors()
         .find(|parent| parent.join(".git").exists())?;
     folder.strip_prefix(root).ok()
+}
+
+/// Returns whether the jobs of a campaign start workers. Those of earlier releases are job arrays, whatever their plan.
+pub(super) fn has_worker_jobs(directory: &Path) -> bool {
+    std::fs::read_to_string(directory.join("slurm.sh"))
+        .is_ok_and(|script| script.contains(" --peers "))
 }
 
 /// Returns the command that submits the Slurm tasks of these shards again.
@@ -65,7 +74,11 @@ fn slurm(plan: &ShardPlan, directory: &Path) -> String {
     let program = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("tribunal"));
     let directory = shell_word(directory);
     filled(
-        include_str!("slurm.sh"),
+        if plan.suits_workers() {
+            include_str!("slurm-workers.sh")
+        } else {
+            include_str!("slurm.sh")
+        },
         &[
             ("{last}", (plan.shards - 1).to_string()),
             ("{tasks}", tasks.to_string()),
@@ -80,8 +93,17 @@ fn slurm(plan: &ShardPlan, directory: &Path) -> String {
 
 fn kubernetes(plan: &ShardPlan, directory: &Path) -> String {
     filled(
-        include_str!("kubernetes.yaml"),
+        if plan.suits_workers() {
+            include_str!("kubernetes-workers.yaml")
+        } else {
+            include_str!("kubernetes.yaml")
+        },
         &[
+            ("{last}", (plan.shards - 1).to_string()),
+            (
+                "{restarts}",
+                (RESTARTS_PER_WORKER * plan.shards).to_string(),
+            ),
             ("{shards}", plan.shards.to_string()),
             ("{version}", plan.tool_version.clone()),
             ("{name}", job_name(plan, directory)),

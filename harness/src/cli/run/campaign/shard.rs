@@ -15,7 +15,7 @@ use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::Digest;
 use tribunal_report::directory::{refuse_newer, write_whole};
 
-use super::plan::ShardPlan;
+use super::plan::{SeedlessCommand, ShardPlan};
 use crate::cli::Failure;
 use crate::cli::files::corpus;
 use crate::cli::files::keepable::Keepable;
@@ -151,7 +151,13 @@ pub(super) fn pass_on_corpus(
     Ok(())
 }
 
-pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::Result<()> {
+/// Runs a shard. With the addresses of `peers`, it is one of the workers of each search.
+pub(super) fn run(
+    plan: &ShardPlan,
+    directory: &Path,
+    shard: usize,
+    peers: &[String],
+) -> anyhow::Result<()> {
     // Only an earlier result of this shard may be replaced.
     read(plan, directory, shard)?;
     let build = this_build().map_err(Failure::io)?;
@@ -166,7 +172,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 
     let parts = plan.parts(shard).into_iter();
     let parts: anyhow::Result<Vec<_>> = parts
-        .map(|part| run_part(plan, shard, part, directory, work.path()))
+        .map(|part| run_part(plan, shard, peers, part, directory, work.path()))
         .collect();
     let result = ShardResult {
         version: Version,
@@ -185,6 +191,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 fn run_part(
     plan: &ShardPlan,
     shard: usize,
+    peers: &[String],
     (number, seeds): (usize, Option<Range<u64>>),
     directory: &Path,
     work: &Path,
@@ -206,7 +213,14 @@ fn run_part(
         if let Some(Range { start, end }) = &seeds {
             flags.extend(["--seeds".to_owned(), format!("{start}..{end}")]);
         }
-        if cell.is_divided {
+        if !peers.is_empty() {
+            flags.extend(worker_flags(
+                cell,
+                shard,
+                peers,
+                &directory.join("checkpoints").join(number.to_string()),
+            ));
+        } else if cell.is_divided {
             flags.extend(["--shard".to_owned(), format!("{shard}/{}", plan.shards)]);
         }
         cell.with(&flags)
@@ -229,6 +243,16 @@ fn run_part(
 
     let (conclusion, findings) = read_verdict(&out.join("latest"))?;
     let share = cell.is_divided.then(|| out.join("latest").join(SHARD_FILE));
+    // A worker whose search was broken off leaves no result, so that its job is repeated.
+    if share.as_ref().is_some_and(|file| !file.exists()) {
+        let why = conclusion["reasons"][0]
+            .as_str()
+            .unwrap_or("the search has not ended");
+        return Err(
+            Failure::unavailable(format!("{why}; start all workers again to resume")).into(),
+        );
+    }
+
     Ok(PartResult {
         share: share.as_deref().map(parse_file).transpose()?,
         cell: number,
@@ -243,6 +267,26 @@ fn run_part(
             .then(|| corpus::read(&learned))
             .transpose()?,
     })
+}
+
+/// Returns the flags that make a search one of these workers, which resumes from its checkpoint.
+fn worker_flags(
+    cell: &SeedlessCommand,
+    worker: usize,
+    peers: &[String],
+    checkpoints: &Path,
+) -> Vec<String> {
+    let mut flags = vec![
+        format!("--worker={worker}"),
+        format!("--peers={}", peers.join(",")),
+    ];
+    if !cell.has_flag("--checkpoint") {
+        flags.push(format!("--checkpoint={}", checkpoints.display()));
+    }
+    if !cell.has_flag("--resume") {
+        flags.push("--resume".to_owned());
+    }
+    flags
 }
 
 /// Lets the audit of a server search from a `copy` of what earlier rounds have learned, unless its flags rule that out.
