@@ -254,6 +254,7 @@ impl Explorer {
             }
 
             let table = Arc::clone(&self.table);
+            table.set_grain(request.budget.grain);
             let searched = self.visit_states(&table, request, &options, watch);
             if table.next_rules().is_some() {
                 continue;

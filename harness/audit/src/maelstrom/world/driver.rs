@@ -39,8 +39,8 @@ const STDERR_MAX: usize = 16 << 20;
 /// The first interval at which a waiting node is examined. Later ones are half of the time so far.
 const FIRST_INTERVAL: Duration = Duration::from_millis(1);
 
-/// A wait ends this long before its deadline, so that the node can handle a few inputs first.
-const MARGIN: Duration = Duration::from_millis(1);
+/// A wait ends this long before its deadline, or else halfway. An input takes a few tenths of a millisecond.
+const MARGIN: Duration = Duration::from_millis(5);
 
 /// A node that wakes sooner than this without acting is taken to poll.
 const SLEEP_MIN: Duration = Duration::from_millis(20);
@@ -224,7 +224,7 @@ impl Driver {
         deadlines.dedup_by(|later, earlier| *later < *earlier + MARGIN);
         self.waits = deadlines
             .iter()
-            .filter_map(|at| at.checked_sub(MARGIN))
+            .map(|at| *at - MARGIN.min(*at / 2))
             .collect();
         Ok(())
     }

@@ -20,6 +20,9 @@ const KIND_SAMPLE_MIN: usize = 10;
 /// The number of inputs with which a merged history is continued.
 const CONTINUATION: usize = 24;
 
+/// The most inputs between a wait and the next timeout. Each takes a little time, so more would reach the deadline.
+const INPUTS_AFTER_WAIT: usize = 6;
+
 /// A transition on the path of a history through the table.
 struct Hop {
     from: StateId,
@@ -114,19 +117,28 @@ impl Graph {
 
     /// Returns the history of a transition with a random walk after it, if that has anything to check.
     fn continuation(&self, from: StateId, input: &Input, draw: &mut Draw) -> Option<History> {
+        let is_wait = |input: &Input| matches!(input, Input::Approach(_));
         let first = &self.edges[from][input];
         let mut history = self.states[from].history.then([input]);
         let mut is_new = matches!(first.merge, Some(Merge::Renamed(_)));
         let mut at = first.to;
 
         for _ in 0..CONTINUATION {
+            let since_timeout = history
+                .inputs()
+                .iter()
+                .rev()
+                .take_while(|input| **input != Input::Timeout);
+            let is_due = since_timeout.skip(INPUTS_AFTER_WAIT).any(is_wait);
+
             // A program need not expect the same reply twice, and each wait costs another execution.
             let is_candidate = |(input, edge): &(&Input, &Edge)| match (input, &edge.merge) {
+                (Input::Timeout, _) => true,
+                _ if is_due => false,
                 (Input::Kill, _) => false,
-                (Input::Approach(_), _) | (_, Some(Merge::Ignored(_))) => {
-                    !history.inputs().contains(input)
-                }
-                (_, Some(Merge::Renamed(_))) => edge.to != at,
+                (Input::Approach(_), _) => !history.inputs().iter().any(is_wait),
+                (_, Some(Merge::Ignored(_))) => !history.inputs().contains(input),
+
                 _ => true,
             };
             let edges = Vec::from_iter(self.edges[at].iter().filter(is_candidate));

@@ -41,6 +41,9 @@ pub(in super::super) struct Rules {
     pub(in super::super) may_rename: bool,
     /// True once a table without guesses has grown too large.
     pub(in super::super) guesses: bool,
+    /// True during a search of single packets. In whole exchanges, few histories differ only in ignored messages, and
+    /// finding them costs more executions than it saves.
+    pub(in super::super) has_packets: bool,
     /// The merges that have turned out to be wrong.
     pub(in super::super) refuted: BTreeSet<Merge>,
 }
@@ -48,7 +51,7 @@ pub(in super::super) struct Rules {
 impl Rules {
     pub(super) fn allow(&self, merge: &Merge) -> bool {
         let is_on = match merge {
-            Merge::Ignored(_) => self.guesses && self.may_ignore,
+            Merge::Ignored(_) => self.guesses && self.may_ignore && self.has_packets,
             Merge::Renamed(_) => self.guesses && self.may_rename,
             Merge::Printed | Merge::Folder | Merge::Waited => self.merges,
         };

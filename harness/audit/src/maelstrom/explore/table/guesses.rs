@@ -76,6 +76,12 @@ impl Table {
             .or_insert_with(|| input.clone())
             .clone();
         let edge = graph.edges[from.summary.id].get(&twin)?;
+        // If the twin's own guess were wrong, the renaming would be blamed.
+        let merge = edge
+            .merge
+            .clone()
+            .filter(|it| *it != Merge::Printed)
+            .unwrap_or(merge);
 
         let mut effects = Effects::clone(&edge.effects);
         for sent in &mut effects.sent {

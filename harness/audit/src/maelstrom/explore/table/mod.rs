@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
+use tribunal_exploration::Atomicity;
 use tribunal_histories::{Role, fingerprint};
 
 use super::super::solo::{History, Input};
@@ -89,6 +90,10 @@ impl Table {
 
     fn state(&self, id: StateId) -> Arc<State> {
         Arc::clone(&self.lock().states[id])
+    }
+
+    pub(super) fn set_grain(&self, grain: Atomicity) {
+        self.lock().rules.has_packets = grain == Atomicity::Packets;
     }
 
     /// Returns the rules of the table that must replace this one, if it is outdated.

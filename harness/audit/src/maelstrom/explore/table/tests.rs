@@ -51,6 +51,7 @@ fn table_of(program: Program) -> Arc<Table> {
     let rules = Rules {
         merges: true,
         guesses: true,
+        has_packets: true,
         may_ignore: true,
         may_rename: true,
         ..Rules::default()
