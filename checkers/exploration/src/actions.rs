@@ -13,7 +13,7 @@ use tribunal_histories::{NodeId, NodeSet, SortedMap};
 use tribunal_protocols::cluster::{Address, Cluster, SharedPacket, SyncMode};
 use tribunal_protocols::{ClientId, CrashLoss, Step};
 
-use super::bounds::{Asked, Atomicity, Budget};
+use super::bounds::{Asked, Atomicity, Budget, Programs};
 use super::runner::{ActionResult, CrashPoint, SearchAction, initiator};
 use super::search::Search;
 use super::state::SearchState;
@@ -59,6 +59,17 @@ impl Search {
             }
             _ => true,
         }));
+
+        // A program waits only for a timer that may still fire.
+        if self.runner.programs.is_some() {
+            let is_wait =
+                |step: &Step| matches!(step, Step::Fire { timer, .. } if Programs::is_wait(timer));
+            let timeouts = steps
+                .iter()
+                .filter(|step| matches!(step, Step::Fire { .. }) && !is_wait(step));
+            let nodes = Vec::from_iter(timeouts.map(Step::node));
+            steps.retain(|step| !is_wait(step) || nodes.contains(&step.node()));
+        }
 
         if state.used.duplicates < self.budget.duplicates {
             // One extra copy is enough to confuse a node. A node never gets its own messages twice, and a client
