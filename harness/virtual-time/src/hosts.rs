@@ -107,6 +107,7 @@ pub(crate) enum Order {
     Begin,
     AwaitIdle(Duration),
     AwaitDeadline(Duration),
+    FindDeadline(Duration),
     Ask(String),
     Nodes(crate::nodes::NodeOrder),
     Containers(crate::containers::ContainerOrder),
@@ -259,7 +260,20 @@ pub fn await_idle(at_most: Duration) -> io::Result<bool> {
 ///
 /// If this program is not in a world.
 pub fn await_deadline(within: Duration) -> io::Result<bool> {
-    match order(&Order::AwaitDeadline(within)) {
+    is_in_time(&Order::AwaitDeadline(within))
+}
+
+/// Returns what [`await_deadline`] would, without waiting.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn has_deadline(within: Duration) -> io::Result<bool> {
+    is_in_time(&Order::FindDeadline(within))
+}
+
+fn is_in_time(request: &Order) -> io::Result<bool> {
+    match order(request) {
         Err(error) if error.kind() == io::ErrorKind::TimedOut => Ok(false),
         result => result.map(|()| true),
     }

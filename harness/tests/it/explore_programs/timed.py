@@ -55,11 +55,30 @@ def ageing(kind, client, body):
         answer(client, kind)
 
 
+def expiring(kind, client, body):
+    """A timer removes a value after five minutes."""
+    if kind in ("write", "expire"):
+        state["value"] = body.get("value")
+        arm("expire", 300)
+    if kind in ("write", "read"):
+        answer(client, kind)
+
+
+def warming(kind, client, body):
+    """Only n0 serves, and only after its first second."""
+    if kind == "init" and me == "n0":
+        arm("serve", 1)
+    elif kind == "serve":
+        state["leads"] = True
+    elif state["leads"]:
+        answer(client, kind)
+
+
 def slow(kind, client, body):
-    """A set that is copied only every 45 s."""
+    """A set that is copied only every ten minutes."""
     if kind in ("init", "copy"):
         send(peers[0], type="merge", elements=state["elements"])
-        arm("copy", 45)
+        arm("copy", 600)
     elif kind == "merge":
         state["elements"] = sorted({*state["elements"], *body["elements"]})
     else:

@@ -107,3 +107,25 @@ fn random_runs_go_beyond_the_bounds() {
         .with(1)
         .says("a random run with partitions");
 }
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_timer_beyond_the_horizon_fires_after_a_wait() {
+    explore(
+        &place(),
+        &format!("{REGISTER} --nodes 1 --timeouts 1"),
+        "expiring",
+    )
+    .with(1);
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_slow_start_is_no_election() {
+    explore(
+        &place(),
+        "-w lin-kv --client 'write x 1' --max-states 10",
+        "warming prints",
+    )
+    .with(0);
+}

@@ -67,6 +67,7 @@ impl Supervisor {
                     return Ok(Reply::Wait(wait));
                 }
             }
+            Order::FindDeadline(within) => _ = self.await_deadline(within)?,
             Order::Ask(question) => self.question = Some(question),
             Order::Carried {
                 from,

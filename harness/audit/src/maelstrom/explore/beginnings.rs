@@ -21,10 +21,12 @@ const PHASES: usize = 6;
 pub struct Opening {
     /// The node that has the timeouts and gets the write.
     pub(super) node: Node,
-    /// The timeouts before the write. If there are any, they are taken to elect the node.
+    /// The timeouts before the write.
     pub election_timeouts: usize,
     /// The timeouts after it, as for a heartbeat that carries the entry.
     pub operation_timeouts: usize,
+    /// True if the timeouts before the write send messages. Otherwise they only end a slow start.
+    pub(super) is_election: bool,
     /// True if the program prints who leads.
     pub reports_leaders: bool,
 }
@@ -39,6 +41,7 @@ impl Opening {
                     node,
                     election_timeouts,
                     operation_timeouts,
+                    is_election: false,
                     reports_leaders: false,
                 }));
             }
@@ -49,7 +52,7 @@ impl Opening {
 
     /// Returns the node that the opening elects, if it has an election.
     pub fn leader(&self) -> Option<NodeId> {
-        (self.election_timeouts > 0).then_some(self.node.id)
+        self.is_election.then_some(self.node.id)
     }
 
     pub fn election(&self) -> Vec<String> {

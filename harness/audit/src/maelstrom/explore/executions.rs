@@ -7,7 +7,7 @@ use std::time::Duration;
 use tribunal_histories::fingerprint;
 
 use super::super::members::Members;
-use super::super::solo::{History, Input, Output, printed_state};
+use super::super::solo::{HORIZON, History, Input, Output, printed_state};
 use super::effects::Effects;
 use super::halt::{Cause, Halt, compare};
 
@@ -26,6 +26,8 @@ pub(super) struct Executed {
     /// For a timeout, the name of its timer, and the number of waits that were possible instead.
     pub(super) timer: Option<String>,
     pub(super) waits: usize,
+    /// True if the node has no deadline, so that more time would not wake it.
+    pub(super) is_asleep: bool,
 }
 
 #[derive(Default)]
@@ -109,6 +111,7 @@ impl Executions {
                 elapsed: output.elapsed,
                 timer: (inputs[at] == Input::Timeout).then(|| effects.timer_name(&output)),
                 waits: output.waits.len(),
+                is_asleep: output.waits.is_empty() && output.longest_sleep > HORIZON / 2,
                 effects: Arc::new(effects),
             };
             known.prints_state |= executed.printed.is_some();

@@ -198,7 +198,15 @@ impl Explorer {
                 .details
                 .reached;
             if reached.write {
+                let mut history = History::new(candidate.node).then([&Input::Start]);
+                let is_election = (0..candidate.election_timeouts).any(|_| {
+                    history.push(Input::Timeout);
+                    self.executions
+                        .result(&history)
+                        .is_some_and(|it| !it.effects.sent.is_empty())
+                });
                 self.opening = Some(Opening {
+                    is_election,
                     reports_leaders: reached.leaders > 0,
                     ..candidate
                 });
@@ -316,10 +324,13 @@ impl Explorer {
         }
 
         // The operations were checked before, and the search has other names for the nodes.
-        let (found, details) = result.map_err(|_| match self.halt().map(|halt| halt.cause) {
+        let (found, mut details) = result.map_err(|_| match self.halt().map(|halt| halt.cause) {
             Some(Cause::Failure(why)) => Failure::unavailable(why),
             _ => Failure::usage("cannot take the steps of --begin: a node has no timer to fire, or the messages never end"),
         })?;
+        // Convergence is checked by reads from every state.
+        details.reached.read_after_write |= details.reached.write && found.healed > 0;
+
         Ok(Searched {
             found,
             details,

@@ -42,6 +42,9 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(1);
 /// A wait ends this long before its deadline, or else halfway. An input takes a few tenths of a millisecond.
 const MARGIN: Duration = Duration::from_millis(5);
 
+/// The furthest deadline that a sleeping node can wait for.
+const DEADLINE_MAX: Duration = Duration::from_secs(24 * 3_600);
+
 /// A node that wakes sooner than this without acting is taken to poll.
 const SLEEP_MIN: Duration = Duration::from_millis(20);
 
@@ -195,6 +198,9 @@ impl Driver {
 
             let idle_at = began.elapsed();
             if idle_at >= HORIZON {
+                if self.longest_sleep > HORIZON / 2 {
+                    deadlines.extend(time_to_deadline()?.map(|left| idle_at + left));
+                }
                 break;
             }
 
@@ -329,6 +335,24 @@ impl Driver {
             violation,
         })
     }
+}
+
+/// Returns the time until the next deadline of an idle world, to a millisecond, without letting it pass.
+fn time_to_deadline() -> io::Result<Option<Duration>> {
+    if !hosts::has_deadline(DEADLINE_MAX)? {
+        return Ok(None);
+    }
+
+    let mut range = Duration::ZERO..DEADLINE_MAX;
+    while range.end - range.start > FIRST_INTERVAL {
+        let middle = (range.start + range.end) / 2;
+        if hosts::has_deadline(middle)? {
+            range.end = middle;
+        } else {
+            range.start = middle;
+        }
+    }
+    Ok(Some(range.start))
 }
 
 fn interval_after(elapsed: Duration) -> Duration {

@@ -195,6 +195,9 @@ impl Outcome {
                 if has_workers { ", on all workers" } else { "" }
             );
         }
+        if unfinished.is_some_and(|it| it.options.workers.is_some()) {
+            return "the same command on all workers, with --checkpoint DIR --resume".to_owned();
+        }
         let protocol = shown_name(protocol.name);
         format!("{} explore {protocol} --budget 10m", program())
     }

@@ -55,7 +55,7 @@ pub(super) fn unread_write(budget: &Budget, reached: Reached) -> Option<Doubt> {
 
 /// Returns a doubt if a program that elects a leader never elected another.
 pub(super) fn single_leader(reached: Reached) -> Option<Doubt> {
-    let why = "no second leader was reached; allow more time (--budget), or give the steps to one (--begin)";
+    let why = "no second leader was reached; if the program can fail over, allow more time (--budget), or give the steps to one (--begin)";
     (reached.leaders < 2).then(|| unmet(Obligation::Leader, why))
 }
 

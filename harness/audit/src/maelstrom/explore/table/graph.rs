@@ -44,6 +44,8 @@ pub(in super::super) struct Rules {
     /// True during a search of single packets. In whole exchanges, few histories differ only in ignored messages, and
     /// finding them costs more executions than it saves.
     pub(in super::super) has_packets: bool,
+    /// The number of tables that were outdated so far.
+    pub(in super::super) restarts: u64,
     /// The merges that have turned out to be wrong.
     pub(in super::super) refuted: BTreeSet<Merge>,
 }

@@ -31,6 +31,7 @@ pub(super) use graph::{Rules, StateId};
 const EXACT_STATES_MAX: usize = 300;
 
 /// A printed state leaves out deadlines, so states also differ by their timeouts since the last message, up to this many.
+/// It is also the most silent timeouts in a row.
 const IDLE_TIMEOUTS_MAX: usize = 8;
 
 /// The work that went into a table.
@@ -45,6 +46,8 @@ pub struct Statistics {
     /// The kinds of merges in use, and those that were found to be wrong.
     pub merged_by: BTreeSet<Merge>,
     pub refuted: BTreeSet<Merge>,
+    /// The number of tables before this one.
+    pub restarts: u64,
     pub prints_state: bool,
     /// The names of the timers that nodes had.
     pub timers: BTreeSet<String>,
@@ -99,7 +102,10 @@ impl Table {
     /// Returns the rules of the table that must replace this one, if it is outdated.
     pub(super) fn next_rules(&self) -> Option<Rules> {
         let graph = self.lock();
-        graph.is_outdated.then(|| graph.rules.clone())
+        graph.is_outdated.then(|| Rules {
+            restarts: graph.rules.restarts + 1,
+            ..graph.rules.clone()
+        })
     }
 
     pub(super) fn statistics(&self, processes: u64) -> Statistics {
@@ -113,6 +119,7 @@ impl Table {
             merges_checked: graph.merges_checked,
             merged_by: graph.unchecked.keys().cloned().collect(),
             refuted: graph.rules.refuted.clone(),
+            restarts: graph.rules.restarts,
             prints_state: known.prints_state,
             timers: known.timers.clone(),
         }
@@ -230,8 +237,9 @@ impl Table {
             timer = (next.timer.clone()?, next.elapsed);
         }
 
-        // Time may change a state unseen. In a search, one such timeout stands for any number in a row.
+        // Time may change a state unseen. For a node without a deadline, one such timeout stands for any number in a row.
         let is_needless = merges
+            && (executed.is_asleep || idle_timeouts(&state.history) == IDLE_TIMEOUTS_MAX)
             && executed.timer.as_deref() == Some(SILENT)
             && ["", SILENT].contains(&timer.0.as_str());
         state.summary.timer = (!is_needless).then_some(timer);
@@ -261,8 +269,7 @@ impl Table {
 
     fn place_by_print(&self, state: &State, printed: u64) -> Option<Place> {
         let history = &state.history;
-        let latest = history.inputs().iter().rev().take(IDLE_TIMEOUTS_MAX);
-        let idle = latest.take_while(|input| **input == Input::Timeout).count();
+        let idle = idle_timeouts(history);
         let mut key = fingerprint(&(
             history.node.index(),
             printed,
@@ -308,4 +315,10 @@ impl Table {
         new.zip(known)
             .is_some_and(|(new, known)| new.effects.is_like(&known.effects))
     }
+}
+
+/// Counts the timeouts at the end of a history, up to their limit.
+fn idle_timeouts(history: &History) -> usize {
+    let latest = history.inputs().iter().rev().take(IDLE_TIMEOUTS_MAX);
+    latest.take_while(|input| **input == Input::Timeout).count()
 }

@@ -322,7 +322,9 @@ impl Widening for Deepening<'_> {
         round: u64,
         label: String,
     ) -> anyhow::Result<Option<Series>> {
-        self.watcher.begin_search(format!("{label}: "));
+        if self.open.are_any() {
+            self.watcher.begin_search(format!("{label}: "));
+        }
         let is_shared = self.running > 1 || self.wants_sample();
         let turn_end = is_shared.then(|| now() + turn(round) * series.weight);
 

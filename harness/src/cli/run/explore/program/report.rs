@@ -238,6 +238,12 @@ fn executed(statistics: &Statistics, elapsed: Duration) -> Fact {
             counted(statistics.merges, "merge")
         );
     }
+    if statistics.restarts > 0 {
+        text += &format!(
+            "; {} with other guesses",
+            counted(statistics.restarts, "restart")
+        );
+    }
     Fact::new("executed", text)
 }
 
