@@ -3,10 +3,13 @@
 use std::iter::repeat_n;
 
 use tribunal_engine::plan::generator::Call;
+use tribunal_exploration::Reached;
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::super::members::{Members, Node};
+use super::super::solo::{History, Input};
+use super::executions::Executions;
 use super::operations::Operations;
 
 /// The most timeouts that are tried before a first write, and after it.
@@ -25,7 +28,7 @@ pub struct Opening {
     pub election_timeouts: usize,
     /// The timeouts after it, as for a heartbeat that carries the entry.
     pub operation_timeouts: usize,
-    /// True if the timeouts before the write send messages. Otherwise they only end a slow start.
+    /// True if the node leads after the timeouts before the write. If those send nothing, they only end a slow start.
     pub(super) is_election: bool,
     /// True if the program prints who leads.
     pub reports_leaders: bool,
@@ -55,16 +58,72 @@ impl Opening {
         self.is_election.then_some(self.node.id)
     }
 
+    /// Returns the steps of the election. Before any step, the messages of the nodes' start arrive.
     pub fn election(&self) -> Vec<String> {
+        if self.is_election && self.election_timeouts == 0 {
+            return vec!["heal".to_owned()];
+        }
         fire(self.node, self.election_timeouts).collect()
     }
 
     /// Returns the steps up to the end of a first write.
-    pub(super) fn with_write(&self, write: &str) -> Vec<String> {
+    fn with_write(&self, write: &str) -> Vec<String> {
         let mut steps = self.election();
         steps.push(format!("invoke {} {write}", self.node));
         steps.extend(fire(self.node, self.operation_timeouts));
         steps
+    }
+
+    /// Finds the first candidate whose write completes. `run` takes steps in a new cluster.
+    pub(super) fn find(
+        executions: &Executions,
+        write: &str,
+        run: &mut dyn FnMut(Vec<String>) -> Reached,
+    ) -> Option<Self> {
+        let mut opening =
+            Self::candidates(executions.members)
+                .into_iter()
+                .find_map(|candidate| {
+                    let reached = run(candidate.with_write(write));
+                    reached.write.then_some(Self {
+                        reports_leaders: reached.leaders > 0,
+                        ..candidate
+                    })
+                })?;
+
+        let mut history = History::new(opening.node).then([&Input::Start]);
+        opening.is_election = (0..opening.election_timeouts).any(|_| {
+            history.push(Input::Timeout);
+            executions
+                .result(&history)
+                .is_some_and(|it| !it.effects.sent.is_empty())
+        });
+        if opening.election_timeouts > 0 {
+            return Some(opening);
+        }
+
+        // A node leads from the start if a write without it needs timeouts first.
+        let nodes = executions.members.all();
+        let leader = nodes
+            .clone()
+            .zip(nodes.cycle().skip(1))
+            .find(|&(leader, node)| {
+                let needed = (0..=ELECTION_TIMEOUTS_MAX).find(|&election_timeouts| {
+                    let failover = Self {
+                        node,
+                        election_timeouts,
+                        ..opening
+                    }
+                    .with_write(write);
+                    run([vec![format!("isolate {leader}")], failover].concat()).write
+                });
+                needed > Some(0)
+            });
+        Some(leader.map_or(opening, |(node, _)| Self {
+            node,
+            is_election: true,
+            ..opening
+        }))
     }
 
     /// Draws a run with operations, partitions and changes of leader. It ends without a partition.

@@ -190,29 +190,13 @@ impl Explorer {
         );
         let table = Table::new(&self.executions, Rules::default());
 
-        for candidate in Opening::candidates(self.setup.config.members()) {
-            let run = single_run(request, candidate.with_write(&write));
-            let reached = self
-                .visit_states(&table, &run, &by_levels(), watch)
-                .ok()?
-                .details
-                .reached;
-            if reached.write {
-                let mut history = History::new(candidate.node).then([&Input::Start]);
-                let is_election = (0..candidate.election_timeouts).any(|_| {
-                    history.push(Input::Timeout);
-                    self.executions
-                        .result(&history)
-                        .is_some_and(|it| !it.effects.sent.is_empty())
-                });
-                self.opening = Some(Opening {
-                    is_election,
-                    reports_leaders: reached.leaders > 0,
-                    ..candidate
-                });
-                break;
-            }
-        }
+        let executions = Arc::clone(&self.executions);
+        let mut run = |steps| {
+            let searched =
+                self.visit_states(&table, &single_run(request, steps), &by_levels(), watch);
+            searched.map(|it| it.details.reached).unwrap_or_default()
+        };
+        self.opening = Opening::find(&executions, &write, &mut run);
         self.opening
     }
 

@@ -143,7 +143,7 @@ impl OpenBounds {
             fixed,
             raised,
             // A write, an election, and a read.
-            timeouts_first: opening.election_timeouts + 2 * opening.operation_timeouts,
+            timeouts_first: opening.election_timeouts.max(1) + 2 * opening.operation_timeouts,
             is_failover: true,
             ..coarsest.clone()
         })
