@@ -172,7 +172,13 @@ impl<'a> Deepening<'a> {
 
         let has_failed = self.stop == Some(Stop::Failure) || self.explorer.halt().is_some();
         let mut searches = self.largest_searches();
-        if has_failed || searches.is_empty() {
+        if self
+            .last
+            .as_ref()
+            .is_some_and(|it| it.searched.counterexample.is_some())
+        {
+            searches.extend(self.last);
+        } else if has_failed || searches.is_empty() {
             searches = Vec::from_iter(self.last);
         }
         Ok(Results {
