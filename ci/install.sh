@@ -3,7 +3,7 @@
 # started: audits start their own servers. Tools that Debian lacks go into target/.
 # usage: ci/install.sh NAME...
 #   servers   ceph etcd galera mariadb minio mysql nats ovsdb patroni postgres pysyncobj redis seaweedfs zookeeper
-#   tools     actionlint axe book cargo-deny chromium gdb go hosts java linters locales maturin slurm tools
+#   tools     actionlint axe book cargo-deny chromium cross-arm64 gdb go hosts java linters locales maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
 
@@ -111,6 +111,7 @@ install_one() {
     cargo-deny) install_cargo_deny ;;
     ceph) { has ceph-mon ceph-kvstore-tool && has_python_module rados; } || apt_install ceph-base ceph-mon python3-rados ;;
     chromium) has chromium || apt_install chromium ;;
+    cross-arm64) has aarch64-linux-gnu-gcc xz /usr/bin/python3 || apt_install gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 xz-utils ;;
     etcd) has etcd || apt_install etcd-server ;;
     galera)
         install_one mariadb
