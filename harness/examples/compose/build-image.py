@@ -49,7 +49,8 @@ def save(root: Path, tag: str, config: dict[str, object], archive: Path) -> None
     with tarfile.open(fileobj=layer, mode="w") as files:
         files.add(root, ".")
     rootfs = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.getvalue()).hexdigest()}"]}
-    image = {"architecture": "amd64", "os": "linux", "config": config, "rootfs": rootfs}
+    architecture = "arm64" if os.uname().machine == "aarch64" else "amd64"
+    image = {"architecture": architecture, "os": "linux", "config": config, "rootfs": rootfs}
     manifest = [{"Config": "config.json", "RepoTags": [tag], "Layers": ["layer.tar"]}]
 
     archive.parent.mkdir(exist_ok=True)

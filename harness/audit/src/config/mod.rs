@@ -11,6 +11,7 @@
 //! | `settings` | the validated whole, with numbered nodes and the values of placeholders |
 //! | `built_in` | the subject files that come with Tribunal |
 
+pub(crate) mod architecture;
 pub mod built_in;
 pub(crate) mod claims;
 mod compose;

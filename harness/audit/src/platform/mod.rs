@@ -9,6 +9,7 @@
 //! | `copy` | copies a folder with preallocated files |
 //! | `image`, `container` | unpacks images, and builds a node's root folder from one |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
+//! | `arch` | machine code for each processor |
 //! | `signals` | names the fatal signals |
 //! | `hosts` | places nodes and clients on the hosts of a world |
 
@@ -17,6 +18,7 @@
     reason = "external programs run in real time"
 )]
 
+mod arch;
 pub(crate) mod container;
 pub(crate) mod copy;
 pub(crate) mod disk;

@@ -13,4 +13,6 @@ if [ -e replaced ]; then
         set -- "$@" --initial-cluster "$members"
     fi
 fi
+# etcd 3.4 refuses to start on arm64 without this.
+[ "$HOSTTYPE" != aarch64 ] || export ETCD_UNSUPPORTED_ARCH=arm64
 exec etcd --data-dir etcd --logger zap --log-level warn --heartbeat-interval 50 --election-timeout 500 "$@"

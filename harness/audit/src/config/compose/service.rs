@@ -8,6 +8,7 @@ use toml::Spanned;
 
 use super::yaml::{Value, Yaml};
 use super::{OURS, Project};
+use crate::config::architecture::{ARCHITECTURE, is_own_platform};
 use crate::config::error::{ConfigError, Text, literal};
 use crate::config::group::container::ContainerSpec;
 use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart, signal_named};
@@ -195,9 +196,11 @@ impl Project<'_> {
 
     fn container(&mut self, name: &str, service: &Yaml) -> Read<ContainerSpec> {
         if let Some(platform) = service.get("platform")
-            && !["linux", "linux/amd64", "linux/x86_64"].contains(&platform.text("platform")?)
+            && !is_own_platform(platform.text("platform")?)
         {
-            return Err(platform.wrong("this `platform` is not supported; only linux/amd64 is"));
+            return Err(platform.wrong(format!(
+                "this `platform` is not supported; only linux/{ARCHITECTURE} is"
+            )));
         }
         // This is the name that `docker compose build` gives it.
         let built = service

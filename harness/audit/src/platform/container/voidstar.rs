@@ -3,34 +3,11 @@
 //! Ours appends each message to a file, takes random numbers from the system, and ignores the callbacks for coverage. It
 //! makes its own system calls, so it works with any C library, and needs no compiler.
 
+use crate::platform::arch::{ELF_MACHINE, GET_RANDOM, JSON_DATA, NOTHING, PAGE_SIZE_MAX, bytes};
+
 const HEADERS: u64 = 64 + 3 * 56;
 
-/// `fuzz_json_data(message, length)`. The path of the file follows the code.
-const JSON_DATA: &[&[u8]] = &[
-    &[0x6a, 0x0a],                    // push '\n'
-    &[0x48, 0x89, 0xe0],              // mov rax, rsp
-    &[0x6a, 0x01, 0x50, 0x56, 0x57],  // push 1, rax, rsi, rdi: two iovecs
-    &[0x48, 0x8d, 0x3d, 41, 0, 0, 0], // lea rdi, [path]
-    &[0xbe, 0x01, 0x04, 0x08, 0x00],  // mov esi, O_WRONLY | O_APPEND | O_CLOEXEC
-    &[0xb8, 2, 0, 0, 0, 0x0f, 0x05],  // open
-    &[0x89, 0xc7],                    // mov edi, eax
-    &[0x48, 0x89, 0xe6],              // mov rsi, rsp
-    &[0xba, 2, 0, 0, 0],              // mov edx, 2
-    &[0xb8, 20, 0, 0, 0, 0x0f, 0x05], // writev
-    &[0xb8, 3, 0, 0, 0, 0x0f, 0x05],  // close
-    &[0x48, 0x83, 0xc4, 40, 0xc3],    // add rsp, 40; ret
-];
-
-/// `fuzz_get_random()`.
-const GET_RANDOM: &[&[u8]] = &[
-    &[0x50, 0x48, 0x89, 0xe7],          // push rax; mov rdi, rsp
-    &[0xbe, 8, 0, 0, 0, 0x31, 0xd2],    // mov esi, 8; xor edx, edx
-    &[0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05], // getrandom
-    &[0x58, 0xc3],                      // pop rax; ret
-];
-
-/// `xor eax, eax; ret`, and the functions that do just that.
-const NOTHING: &[u8] = &[0x31, 0xc0, 0xc3];
+/// The functions that only return 0.
 const IGNORED: [&str; 6] = [
     "fuzz_flush",
     "init_coverage_module",
@@ -53,7 +30,7 @@ fn add(file: &mut Vec<u8>, part: &[u8]) -> u64 {
     (file.len() - part.len()) as u64
 }
 
-/// Returns the headers of a shared object for x86-64 with three segments: `PT_LOAD`, `PT_DYNAMIC` and `PT_GNU_STACK`.
+/// Returns the headers of a shared object with three segments: `PT_LOAD`, `PT_DYNAMIC` and `PT_GNU_STACK`.
 fn headers(length: u64, dynamic: u64) -> Vec<u8> {
     let segment = |kind, flags, start, end: u64, alignment| {
         let sizes =
@@ -64,7 +41,7 @@ fn headers(length: u64, dynamic: u64) -> Vec<u8> {
         b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0".to_vec(),
         fields(&[
             (3, 2),
-            (62, 2),
+            (ELF_MACHINE, 2),
             (1, 4),
             (0, 8),
             (64, 8),
@@ -76,7 +53,7 @@ fn headers(length: u64, dynamic: u64) -> Vec<u8> {
             (64, 2),
             (0, 4),
         ]),
-        segment(1, 7, 0, length, 4096),
+        segment(1, 7, 0, length, PAGE_SIZE_MAX),
         segment(2, 6, dynamic, length, 8),
         segment(0x6474_e551, 6, 0, 0, 16),
     ]
@@ -88,10 +65,10 @@ pub(super) fn library(path: &str) -> Vec<u8> {
     let mut file = vec![0; HEADERS as usize];
     let json_data = add(
         &mut file,
-        &[&JSON_DATA.concat(), path.as_bytes(), &[0]].concat(),
+        &[&bytes(JSON_DATA), path.as_bytes(), &[0]].concat(),
     );
-    let get_random = add(&mut file, &GET_RANDOM.concat());
-    let nothing = add(&mut file, NOTHING);
+    let get_random = add(&mut file, &bytes(GET_RANDOM));
+    let nothing = add(&mut file, &bytes(NOTHING));
     let functions = [
         ("fuzz_json_data", json_data),
         ("fuzz_get_random", get_random),

@@ -11,6 +11,7 @@ use tribunal_report::progress::note;
 
 use super::store::{Listed, Store, is_layout};
 use super::{BYTES_MAX, cannot};
+use crate::config::architecture::ARCHITECTURE;
 use crate::output::{near, shown};
 
 /// The folder and the archive beside the subject file in which named images are looked for.
@@ -255,7 +256,12 @@ impl Finder {
         let named = best(&store.images, name, &path).map(|it| it.0);
         let image = match (named, &*store.images) {
             (Some(image), _) | (None, [image]) => image,
-            (None, []) => return Err(format!("{} has no image for linux/amd64", near(&path))),
+            (None, []) => {
+                return Err(format!(
+                    "{} has no image for linux/{ARCHITECTURE}",
+                    near(&path)
+                ));
+            }
             (None, images) => {
                 let tags: Vec<_> = images
                     .iter()

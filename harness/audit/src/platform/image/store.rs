@@ -15,6 +15,7 @@ use tribunal_report::progress::note;
 use super::layer::{self, Budget, hex, inside};
 use super::{CONFIG, ROOT, cannot};
 use crate::compression::{Stream, is_compressed};
+use crate::config::architecture::ARCHITECTURE;
 use crate::config::image::texts;
 use crate::output::shown;
 
@@ -164,7 +165,7 @@ impl Files {
         }
     }
 
-    /// Lists the images for Linux on x86-64 of an OCI layout.
+    /// Lists the images of an OCI layout that this machine can run.
     fn oci_images(&self) -> Result<Vec<Listed>, String> {
         let (mut images, mut left) = (Vec::new(), vec![(INDEX.to_owned(), Vec::new(), Vec::new())]);
         for _ in 0..MANIFESTS_MAX {
@@ -251,7 +252,7 @@ fn blob(descriptor: &Value) -> Result<String, String> {
 
 fn is_for_us(platform: &Value) -> bool {
     let is = |key: &str, value| platform[key].as_str().is_none_or(|given| given == value);
-    is("os", "linux") && is("architecture", "amd64")
+    is("os", "linux") && is("architecture", ARCHITECTURE)
 }
 
 impl Store {
@@ -291,7 +292,7 @@ impl Store {
             let [os, architecture] =
                 ["os", "architecture"].map(|key| shown(json[key].as_str().unwrap_or("?")));
             return Err(format!(
-                "it is for {os}/{architecture}; build or pull it with `--platform linux/amd64`"
+                "it is for {os}/{architecture}; build or pull it with `--platform linux/{ARCHITECTURE}`"
             ));
         }
         if folder.exists() {

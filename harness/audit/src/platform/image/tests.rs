@@ -10,6 +10,7 @@ use tempfile::TempDir;
 
 use super::Finder;
 use super::layer::hex;
+use crate::config::architecture::ARCHITECTURE;
 use crate::config::image::Image;
 
 /// Builds a layer from entries such as `a/`, `a/b=text`, `c->a` and `d=>a/b`. Their names are not checked.
@@ -110,8 +111,8 @@ fn write_layout(folder: &Path, layers: &[Vec<u8>]) {
     let stored = [gzip(&layers[0]), zstd(&layers[1])].map(|bytes| json!({"digest": blob(&bytes)}));
     let manifest = json!({"config": {"digest": blob(&config(layers))}, "layers": stored});
     let platforms = json!({"manifests": [
-        {"digest": "sha256:00", "platform": {"os": "linux", "architecture": "arm64"}},
-        {"digest": blob(manifest.to_string().as_bytes()), "platform": {"os": "linux", "architecture": "amd64"}},
+        {"digest": "sha256:00", "platform": {"os": "linux", "architecture": "s390x"}},
+        {"digest": blob(manifest.to_string().as_bytes()), "platform": {"os": "linux", "architecture": ARCHITECTURE}},
     ]});
     let annotations = json!({"org.opencontainers.image.ref.name": "1"});
     let index = json!({"manifests": [{"digest": blob(platforms.to_string().as_bytes()), "annotations": annotations}]});

@@ -22,6 +22,7 @@ use tribunal_virtual_time::hosts;
 
 use super::node::ServerNode;
 use crate::config::topology::ProcessOwner;
+use crate::platform::arch;
 
 /// A clock: what it shows at a certain moment, and how fast it runs from then on.
 #[derive(Clone, Copy, Debug)]
@@ -99,16 +100,15 @@ pub fn has_clocks() -> Result<(), String> {
     FUNCTIONS.clone().map(drop)
 }
 
-/// The addresses of the vDSO's functions `clock_gettime`, `gettimeofday` and `time`. They are the same in all processes
-/// of a machine.
-static FUNCTIONS: LazyLock<Result<[u64; 3], String>> = LazyLock::new(find_functions);
+/// The addresses of the [`arch::CLOCK_FUNCTIONS`] in the vDSO. They are the same in all processes of a machine.
+static FUNCTIONS: LazyLock<Result<Vec<u64>, String>> = LazyLock::new(find_functions);
 
 const TRIES: u32 = 100;
 
 /// Finds the functions, if this machine has any that can be replaced.
-fn find_functions() -> Result<[u64; 3], String> {
-    if cfg!(not(target_arch = "x86_64")) {
-        return Err("clock faults need Linux on x86-64".to_owned());
+fn find_functions() -> Result<Vec<u64>, String> {
+    if !arch::IS_SUPPORTED {
+        return Err("clock faults need Linux on x86-64 or arm64".to_owned());
     }
     let failed = |error: io::Error| format!("cannot read the vDSO: {error}");
     let vdso = vdso(std::process::id().cast_signed()).map_err(failed)?;
@@ -128,23 +128,25 @@ fn find_functions() -> Result<[u64; 3], String> {
         found.ok_or_else(|| format!("the vDSO has no room to replace {name}"))
     };
 
-    Ok([
-        place("__vdso_clock_gettime", code(ClockState::right()).len())?,
-        place("__vdso_gettimeofday", JUMP_BYTES)?,
-        place("__vdso_time", JUMP_BYTES)?,
-    ])
+    let functions = arch::CLOCK_FUNCTIONS
+        .iter()
+        .map(|(name, offset)| match offset {
+            0 => place(name, code(ClockState::right()).len()),
+            _ => place(name, arch::jump(0, 0).len()),
+        });
+    functions.collect()
 }
 
 /// Sets the clock of a process, which does not run in the meantime.
 fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
-    let [clock_gettime, gettimeofday, time] = FUNCTIONS.clone().map_err(io::Error::other)?;
+    let functions = FUNCTIONS.clone().map_err(io::Error::other)?;
     let vdso = vdso(process)?;
     let id = Pid::from_raw(process).ok_or(io::ErrorKind::NotFound)?;
     let memory = File::options()
         .read(true)
         .write(true)
         .open(format!("/proc/{process}/mem"))?;
-    let ours = vdso.start + clock_gettime;
+    let ours = vdso.start + functions[0];
     let code = code(clock);
     let mut there = vec![0; code.len()];
     memory.read_exact_at(&mut there, ours)?;
@@ -152,19 +154,15 @@ fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
         return Ok(());
     }
 
-    // Replaces a function by a jump to a place in our code.
-    let jump = |function: u64, place: usize| {
-        let from = vdso.start + function;
-        let distance = (ours + place as u64).wrapping_sub(from + JUMP_BYTES as u64) as u32;
-        memory.write_all_at(&[&[0xe9][..], &distance.to_le_bytes()].concat(), from)
-    };
     for _ in 0..TRIES {
         kill_process(id, Signal::STOP)?;
         let written = is_stopped_outside(process, &vdso).and_then(|is_outside| {
             if is_outside {
                 memory.write_all_at(&code, ours)?;
-                jump(gettimeofday, GETTIMEOFDAY)?;
-                jump(time, TIME)?;
+                for (function, (_, offset)) in functions.iter().zip(arch::CLOCK_FUNCTIONS).skip(1) {
+                    let from = vdso.start + function;
+                    memory.write_all_at(&arch::jump(from, ours + offset), from)?;
+                }
             }
             Ok(is_outside)
         });
@@ -178,13 +176,6 @@ fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
     }
     Err(io::Error::other("the process never left the vDSO"))
 }
-
-/// The length of a jump: its opcode and a distance.
-const JUMP_BYTES: usize = 5;
-/// The offset of our `gettimeofday`, which follows our `clock_gettime`.
-const GETTIMEOFDAY: usize = 0x63;
-/// The offset of our `time`.
-const TIME: usize = 0x8e;
 
 fn vdso(process: i32) -> io::Result<Range<u64>> {
     let maps = Process::new(process).and_then(|process| process.maps());
@@ -209,38 +200,11 @@ fn is_stopped_outside(process: i32, addresses: &Range<u64>) -> io::Result<bool> 
     Ok(true)
 }
 
-/// Returns the code for x86-64: `clock_gettime`, and behind it `gettimeofday` and `time`, which call it. The time that
-/// is shown is (true time - `since_ns`) × `rate_ppm` / 1,000,000 + `shown_ns`.
 fn code(clock: ClockState) -> Vec<u8> {
-    let parts: [&[u8]; 10] = [
-        // mov eax, 228; syscall; test eax, eax; jne .end
-        b"\xb8\xe4\x00\x00\x00\x0f\x05\x85\xc0\x75\x57",
-        // test edi, edi; je .change; cmp edi, 5; jne .end          the time of day, and the same, coarse
-        b"\x85\xff\x74\x05\x83\xff\x05\x75\x4e",
-        // .change: mov rax, [rsi]; mov ecx, 1000000000; imul rax, rcx; add rax, [rsi + 8]; mov rdx, SINCE
-        b"\x48\x8b\x06\xb9\x00\xca\x9a\x3b\x48\x0f\xaf\xc1\x48\x03\x46\x08\x48\xba",
-        &clock.since_ns.to_le_bytes(),
-        // sub rax, rdx; mov rdx, RATE
-        b"\x48\x29\xd0\x48\xba",
-        &u64::from(clock.rate_ppm).to_le_bytes(),
-        // imul rdx; mov r8d, 1000000; idiv r8; mov rdx, SHOWN
-        b"\x48\xf7\xea\x41\xb8\x40\x42\x0f\x00\x49\xf7\xf8\x48\xba",
-        &clock.shown_ns.to_le_bytes(),
-        // add rax, rdx; cqo; idiv rcx; mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; .end: ret
-        b"\x48\x01\xd0\x48\x99\x48\xf7\xf9\x48\x89\x06\x48\x89\x56\x08\x31\xc0\xc3",
-        // gettimeofday: test rdi, rdi; je .none; push rdi; sub rsp, 16; mov rsi, rsp; xor edi, edi; call clock_gettime;
-        // pop rcx; pop rax; pop rdi; mov [rdi], rcx; cqo; mov ecx, 1000; idiv rcx; mov [rdi + 8], rax; .none: xor eax,
-        // eax; ret time: push rdi; sub rsp, 16; mov rsi, rsp; xor edi, edi; call clock_gettime; pop rax; pop rcx; pop
-        // rdi; test rdi, rdi; je .done; mov [rdi], rax; .done: ret
-        b"\x48\x85\xff\x74\x23\x57\x48\x83\xec\x10\x48\x89\xe6\x31\xff\xe8\x89\xff\xff\xff\
-          \x59\x58\x5f\x48\x89\x0f\x48\x99\xb9\xe8\x03\x00\x00\x48\xf7\xf9\x48\x89\x47\x08\x31\xc0\xc3\
-          \x57\x48\x83\xec\x10\x48\x89\xe6\x31\xff\xe8\x63\xff\xff\xff\x58\x59\x5f\
-          \x48\x85\xff\x74\x03\x48\x89\x07\xc3",
-    ];
-    parts.concat()
+    arch::clock_code(clock.since_ns, clock.rate_ppm, clock.shown_ns)
 }
 
-#[cfg(all(test, target_arch = "x86_64"))]
+#[cfg(test)]
 mod tests {
     use std::io::{BufRead, BufReader};
     use std::process::{Command, Stdio};
