@@ -55,7 +55,7 @@ fn is_on_path(program: &str) -> bool {
     env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
 
-/// Returns whether this is Linux 5.12 or later on x86-64, and a process may trace its children through seccomp.
+/// Returns whether this is Linux 5.12 or later on x86-64 or arm64, and a process may trace its children through seccomp.
 fn can_trace() -> bool {
     let setting = |name| fs::read_to_string(format!("/proc/sys/kernel/{name}")).unwrap_or_default();
     let release = setting("osrelease");
@@ -63,7 +63,7 @@ fn can_trace() -> bool {
         .split(['.', '-'])
         .map_while(|part| part.parse::<u32>().ok());
 
-    cfg!(target_arch = "x86_64")
+    cfg!(any(target_arch = "x86_64", target_arch = "aarch64"))
         && version.ge([5, 12])
         && setting("seccomp/actions_avail").contains("trace")
         && setting("yama/ptrace_scope").trim() != "3"

@@ -12,9 +12,9 @@ pub fn confine(
     directory: &Path,
     is_root: bool,
 ) -> io::Result<()> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(has_worlds)]
     return crate::supervisor::containers::confine(command, root, directory, is_root);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(has_worlds))]
     return Err((
         command,
         root,

@@ -293,7 +293,7 @@ pub fn ask(question: String) -> io::Result<Vec<u8>> {
 #[must_use]
 pub fn branch_note(index: usize) -> Option<String> {
     let path = Path::new(crate::FOLDER).join(crate::folder::note_file(index));
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(has_worlds)]
     rustix::fs::access(&path, rustix::fs::Access::EXISTS).ok()?;
     fs::read_to_string(path).ok()
 }

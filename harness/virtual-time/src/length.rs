@@ -6,14 +6,14 @@
 use std::path::Path;
 
 /// `STATX_SIZE`, and an unassigned bit, which Linux ignores.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 pub(crate) const LENGTH_ONLY: u32 = 0x2000_0200;
 
 /// Returns the length of a file, or 0 if it cannot be found. Also works outside a world.
 #[doc(hidden)]
 #[must_use]
 pub fn file_length(path: &Path) -> u64 {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(has_worlds)]
     {
         use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 

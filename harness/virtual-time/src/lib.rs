@@ -18,13 +18,14 @@
 //! # }
 //! ```
 //!
-//! It needs Linux 5.12 on x86-64 with user namespaces and `ptrace`, but not root. If something is missing, an [`Error`]
+//! It needs Linux 5.12 on x86-64 or arm64 with user namespaces and `ptrace`, but not root. If something is missing, an [`Error`]
 //! says what it is and what helps. Programs see all files of the machine, but read-only. `/tmp` is their own copy, and
 //! [`FOLDER`] is empty at the beginning.
 //!
 //! # Stability
 //! This crate is internal to Tribunal. Apart from the items of earlier releases, only what the crate `tribunal`
-//! re-exports is stable. [`containers`], [`cpu`], [`inspection`], [`journal`], [`nodes`] and [`threads`] may change in any release.
+//! re-exports is stable. [`containers`], [`cpu`], [`inspection`], [`journal`], [`machine`], [`nodes`], [`threads`] and
+//! [`machine_lacks`] may change in any release.
 //!
 //! # Limits
 //! Threads switch at system calls. Every fourth seed also pre-empts them at a few instructions, so a race between two
@@ -32,24 +33,24 @@
 //! ([`Ending::Computes`]), or if a program fails after an unsupported system call has returned an error
 //! ([`Ending::UnknownCall`]).
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod abi;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod arch;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod calls;
 #[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
+    not(has_worlds),
     expect(dead_code, reason = "without worlds, only digests of files are wanted")
 )]
 mod draw;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod id_map;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod kernel;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod memory;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 mod supervisor;
 
 mod confine;
@@ -63,6 +64,7 @@ pub mod inspection;
 #[expect(missing_docs, reason = "fields are described with their types")]
 pub mod journal;
 mod length;
+pub mod machine;
 #[expect(missing_docs, reason = "fields are described with their types")]
 pub mod nodes;
 mod outcome;
@@ -100,6 +102,14 @@ pub fn file_digest(path: &Path) -> io::Result<u64> {
     }
 }
 
+/// Returns what this machine lacks. The first call tries each feature.
+pub fn machine_lacks() -> &'static [machine::Lack] {
+    #[cfg(has_worlds)]
+    return &supervisor::probe::LACKS;
+    #[cfg(not(has_worlds))]
+    return &[];
+}
+
 impl World {
     /// Runs the program to its end.
     ///
@@ -121,9 +131,9 @@ impl World {
     ///
     /// As for [`run`](Self::run).
     pub fn run_until(&self, stop: &dyn Fn() -> bool) -> Result<Option<Outcome>, Error> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(has_worlds)]
         return supervisor::run(self, stop);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(has_worlds))]
         return Err((stop, Error::OtherSystem).1);
     }
 
@@ -138,9 +148,9 @@ impl World {
         tell: &dyn Fn(inspection::Notice),
         stop: &dyn Fn() -> bool,
     ) -> Result<Option<Outcome>, Error> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(has_worlds)]
         return supervisor::inspect(self, inspection, tell, stop);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(has_worlds))]
         return Err((inspection, tell, stop, Error::OtherSystem).3);
     }
 }

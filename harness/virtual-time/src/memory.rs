@@ -88,6 +88,7 @@ impl<T: FromBytes + IntoBytes + Immutable + Copy> Ptr<T> {
 impl Ptr {
     /// Reads a C string, without its zero byte.
     pub(crate) fn read_string(self) -> Result<Vec<u8>, Errno> {
+        // The smallest size of a page.
         const PAGE: u64 = 4096;
         let mut text = Vec::new();
         let mut at = self.address;

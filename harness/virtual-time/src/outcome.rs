@@ -61,6 +61,10 @@ pub enum Gap {
     IoUring,
     /// `rdrand` could not be hidden from the program with this name.
     Rdrand(String),
+    /// Programs could read the processor's real counter.
+    Counter,
+    /// A thread was not pre-empted, because the machine has no hardware breakpoints.
+    Preemption,
 }
 
 /// Why a world ended.
@@ -135,7 +139,7 @@ impl fmt::Display for Ending {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The system is not supported.
-    #[error("virtual time needs Linux on x86-64")]
+    #[error("virtual time needs Linux on x86-64 or arm64")]
     OtherSystem,
     /// No longer returned: a caller may have any number of threads.
     #[error(

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(has_worlds)]
 use crate::supervisor::{Caller, Holder};
 use crate::{Error, Outcome, World};
 
@@ -161,15 +161,15 @@ impl Snapshot {
 }
 
 /// Other systems have no snapshots.
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(has_worlds))]
 #[derive(Debug)]
 enum Holder {}
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(has_worlds))]
 #[derive(Debug)]
 pub(crate) enum Caller {}
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(has_worlds))]
 impl Caller {
     fn start(
         _: &World,
@@ -184,7 +184,7 @@ impl Caller {
     }
 }
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(has_worlds))]
 impl Holder {
     fn start(
         _: &World,

@@ -45,7 +45,7 @@ pub type ServeDisk = fn(OwnedFd, File);
 /// A program that is to run in virtual time.
 #[derive(Clone, Debug)]
 #[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
+    not(has_worlds),
     expect(dead_code, reason = "there are no worlds on this system")
 )]
 pub struct World {

@@ -1,6 +1,6 @@
 //! Runs programs in their own worlds.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(has_worlds)]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -206,9 +206,8 @@ fn system_calls_behave_as_in_linux_and_replay() {
 fn an_unknown_call_fails_is_recorded_and_explains_a_failure() {
     let folder = tempfile::tempdir().unwrap();
     let run = |code: i32| {
-        // Call 300 is fanotify_init.
         let script =
-            format!("import ctypes; print(ctypes.CDLL(None).syscall(300, 0, 0)); exit({code})");
+            format!("import ctypes; print(ctypes.CDLL(None).fanotify_init(0, 0)); exit({code})");
         World::new("python3")
             .args(["-c", &script])
             .results(folder.path())
@@ -441,8 +440,8 @@ fn waiting_threads_are_listed_with_their_functions() {
 fn threads_that_wait_without_blocking_let_others_run_and_replay() {
     let folder = tempfile::tempdir().unwrap();
     let binary = compiled(folder.path(), "waiting.c", &[]);
-    for way in
-        "widths toggle mutex spinlock register memory limit in-vain yield rdtsc log send".split(' ')
+    for way in "widths toggle mutex spinlock register memory limit in-vain yield counter log send"
+        .split(' ')
     {
         let world = World::new(&binary)
             .args([way])
@@ -478,6 +477,32 @@ fn timers_behave_as_in_linux_and_follow_the_date() {
     run_twice(&[binary.to_str().unwrap(), "set-date"]);
 }
 
+#[cfg(target_arch = "aarch64")]
+#[needs(ptrace, cc)]
+#[test]
+fn a_loop_with_exclusive_stores_is_parked() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "waiting.c", &["-mno-outline-atomics"]);
+    run_twice(&[binary.to_str().unwrap(), "toggle"]);
+}
+
+#[cfg(target_arch = "aarch64")]
+#[needs(ptrace, cc)]
+#[test]
+fn arm64_hides_features_and_restores_all_registers() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(compiled(folder.path(), "arm64.c", &[]));
+    let snapshot = world
+        .snapshot(Duration::from_micros(100), &|| false)
+        .unwrap();
+
+    let resumed = snapshot.resume(&world, &|| false).unwrap().unwrap();
+    assert_eq!(text(&resumed.stderr), "");
+    assert_eq!(resumed.ending, Ending::Exited { code: 0, signal: 0 });
+    assert_eq!(resumed, world.run().unwrap());
+}
+
+#[cfg(target_arch = "x86_64")]
 #[needs(ptrace, cc)]
 #[test]
 fn rdrand_is_hidden_or_reported() {

@@ -125,6 +125,8 @@ impl InnerRun {
         if let Ok(gaps) = gaps {
             for gap in serde_json::from_slice::<Vec<Gap>>(&gaps)? {
                 run.evidence.omit(match gap {
+                    Gap::Counter => Omission::CounterVisible,
+                    Gap::Preemption => Omission::NoPreemption,
                     Gap::IoUring => Omission::IoUringRefused,
                     Gap::Rdrand(program) => Omission::RdrandVisible { program },
                 });

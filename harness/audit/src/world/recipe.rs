@@ -1,6 +1,7 @@
 //! The recipe of a world, which is stored in `world.json` so that the run can be repeated.
 
 use std::collections::BTreeMap;
+use std::env::consts::ARCH;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -83,6 +84,8 @@ pub(crate) struct Recipe {
     /// The model of the processor, which decides the code that programs choose.
     #[serde(default)]
     processor: String,
+    #[serde(default = "x86_64")]
+    architecture: String,
     #[serde(default)]
     variables: Environment,
     /// In version 0, the environment variables, each with a digest of its value.
@@ -143,14 +146,25 @@ fn a_day() -> Duration {
     Duration::from_secs(24 * 3600)
 }
 
-/// Returns what Linux says about the processor in a line of `/proc/cpuinfo`.
-fn processor(name: &str) -> String {
+/// Returns the architecture of runs that were recorded without one.
+fn x86_64() -> String {
+    "x86_64".to_owned()
+}
+
+/// Returns the model of the processor. On arm64, Linux has only numbers for its maker and its part.
+fn processor() -> String {
     static TEXT: LazyLock<String> =
         LazyLock::new(|| fs::read_to_string("/proc/cpuinfo").unwrap_or_default());
-    let value = TEXT
-        .lines()
-        .find_map(|line| line.strip_prefix(name)?.split_once(": "));
-    value.unwrap_or_default().1.to_owned()
+    let value = |name: &&str| {
+        TEXT.lines()
+            .find_map(|line| Some(line.strip_prefix(name)?.split_once(": ")?.1))
+    };
+    Vec::from_iter(
+        ["model name", "CPU implementer", "CPU part"]
+            .iter()
+            .filter_map(value),
+    )
+    .join(" ")
 }
 
 fn digest(value: &str) -> Digest {
@@ -182,7 +196,8 @@ impl Recipe {
             branches: Vec::new(),
             listens: false,
             version: VERSION,
-            processor: processor("model name"),
+            processor: processor(),
+            architecture: ARCH.to_owned(),
             variables: Environment::record(environment()),
             environment: BTreeMap::new(),
             files: BTreeMap::new(),
@@ -233,7 +248,8 @@ impl Recipe {
 
         // This program stands in for the recorded one, unless that is still there, or was a test with its own name.
         let recorded = recipe.moved.now(&recipe.program);
-        let is_changed = inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
+        let is_changed = recipe.is_foreign()
+            || inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
         if let Ok(own) = std::env::current_exe()
             && recorded.is_absolute()
             && own != recorded
@@ -387,8 +403,15 @@ impl Recipe {
             files.retain(|path| **path != self.program);
             changes.push("Tribunal (the run was recorded by another version)".to_owned());
         }
-        if !is_identical && !self.processor.is_empty() && self.processor != processor("model name")
-        {
+        if self.is_foreign() {
+            changes.insert(
+                0,
+                format!(
+                    "the architecture (the run was recorded on {})",
+                    self.architecture
+                ),
+            );
+        } else if !is_identical && !self.processor.is_empty() && self.processor != processor() {
             changes.push(format!(
                 "the processor (the run was recorded on {})",
                 self.processor
@@ -403,11 +426,17 @@ impl Recipe {
         changes
     }
 
+    /// Returns whether the run was recorded on another architecture, and so with other builds of all programs.
+    fn is_foreign(&self) -> bool {
+        self.architecture != ARCH
+    }
+
     /// Returns whether a file of the programs under test has changed.
     pub(super) fn has_changed_files(&self) -> bool {
-        inputs::changed(&self.files, &self.moved)
-            .iter()
-            .any(|it| **it != self.program)
+        self.is_foreign()
+            || inputs::changed(&self.files, &self.moved)
+                .iter()
+                .any(|it| **it != self.program)
     }
 
     /// Returns the environment of the run.

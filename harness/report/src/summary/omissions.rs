@@ -62,6 +62,10 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::RdrandVisible { program } => {
             format!("{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` reports a difference")
         }
+        Omission::CounterVisible => {
+            "programs that read the processor's counter see real time, and do not replay: use Linux 6.12 or later".to_owned()
+        }
+        Omission::NoPreemption => "races between two system calls: this machine has no hardware breakpoints to pre-empt threads".to_owned(),
         Omission::OptionUnused { option, why } => format!("`{option}` had no effect: {why}"),
 
         Omission::OperationsLeft { begun, listed } => format!(

@@ -23,6 +23,8 @@ use tribunal_report::terminal::print_styled;
 use tribunal_simulator::plan::{Driver, Plan};
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
+use tribunal_virtual_time::machine::{Forbidden, Lack};
+use tribunal_virtual_time::machine_lacks;
 
 use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
@@ -270,12 +272,54 @@ fn faults(_: &Args) -> anyhow::Result<String> {
 
 /// Says whether runs of real programs can be replayed, or what this machine would have to allow for that.
 fn virtual_time(_: &Args) -> anyhow::Result<String> {
-    if let Err(why) = can_run_worlds() {
-        bail!(Missing(format!(
-            "unavailable, so audits run in real time, without search, shrinking or replay: {why}"
-        )));
+    let lacks = machine_lacks();
+    let mut lines = Vec::from_iter(lacks.iter().filter_map(|lack| loss(*lack)));
+    let refused = Vec::from_iter(lacks.iter().filter_map(|lack| match lack {
+        Lack::Call(name) | Lack::SnapshotCall(name) | Lack::DescriptorCall(name) => Some(*name),
+        Lack::Breakpoints | Lack::CounterTrap => None,
+    }));
+    lines.dedup();
+
+    let mut text = match can_run_worlds() {
+        Ok(()) if lacks.is_empty() => {
+            return Ok("available: audits of real programs can be replayed".to_owned());
+        }
+        Ok(()) => "available, with limits".to_owned(),
+        Err(why) => {
+            lines.clear();
+            format!(
+                "unavailable, so audits run in real time, without search, shrinking or replay: {why}"
+            )
+        }
+    };
+
+    for line in &lines {
+        text += &format!("\n{:19}{line}", "");
     }
-    Ok("available: audits of real programs can be replayed".to_owned())
+    if !refused.is_empty() {
+        text += &format!("\n{:19}refused system calls: {}", "", refused.join(", "));
+        if !lines.is_empty() {
+            text += &format!("\n{:19}what to do: {}", "", Forbidden::Call.remedy());
+        }
+    }
+    bail!(Missing(text))
+}
+
+/// Says what audits lose without a feature, if they can do without it.
+fn loss(lack: Lack) -> Option<&'static str> {
+    Some(match lack {
+        Lack::Call(_) => return None,
+        Lack::SnapshotCall(_) => "no snapshots, so searches and shrinking are slower",
+        Lack::DescriptorCall(_) => {
+            "programs cannot use sendfile, splice, native AIO or descriptor passing"
+        }
+        Lack::Breakpoints => {
+            "no hardware breakpoints, so races between two system calls are not found"
+        }
+        Lack::CounterTrap => {
+            "programs that read the processor's counter do not replay; use Linux 6.12 or later"
+        }
+    })
 }
 
 /// Opens a connection to this machine itself, which live clusters need.

@@ -28,6 +28,7 @@ mod tests {
     use nix::libc;
 
     use super::*;
+    use crate::arch::{EpollEvent, Stat};
 
     /// Compares the offset of a late field and, unless ours is only a prefix, the size.
     macro_rules! assert_layout {
@@ -42,6 +43,9 @@ mod tests {
 
     #[test]
     fn layouts_match_libc() {
+        assert_layout!(Stat.times, stat.st_atime);
+        assert_layout!(Stat.mode, stat.st_mode);
+        assert_layout!(EpollEvent.data, epoll_event.u64);
         assert_layout!(Timex.tick, timex.tick);
         assert_layout!(Sysinfo.memory_unit, sysinfo.mem_unit);
         assert_layout!(Iocb.eventfd, iocb.aio_resfd);

@@ -172,7 +172,7 @@ fn await_events(
             _ => None,
         };
         supervisor.found(call, readable);
-        let event = |&(events, data)| EpollEvent { events, data };
+        let event = |&(events, data)| EpollEvent::new(events, data);
         events.write_array(&Vec::from_iter(report.iter().map(event)))?;
         return Ok(Reply::Result(report.len() as i64));
     }

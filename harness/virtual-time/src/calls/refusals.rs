@@ -24,7 +24,8 @@ const EXPLAINS_FOR: u64 = 200;
 /// The signals that end a process without a failure. Shells and the JVM report them as 128 plus their number.
 const STOP_SIGNALS: [i32; 3] = [libc::SIGKILL, libc::SIGTERM, libc::SIGINT];
 
-const NEEDS_COPY: &str = "this machine refuses pidfd_getfd; a container needs --cap-add SYS_PTRACE";
+const NEEDS_COPY: &str =
+    "this machine refuses pidfd_getfd; a container needs Tribunal's seccomp.json";
 
 /// The number of refusals for each command line and call.
 pub(crate) type RefusalCounts = BTreeMap<(Vec<u8>, String), u64>;

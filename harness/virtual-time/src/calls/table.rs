@@ -12,6 +12,7 @@ use super::{
     Call, CallResult, Handler, aio, alarms, children, data, descriptors, files, futex, inotify,
     limits, options, poll, proc, signals, sockets, splice, status, time, timers,
 };
+use crate::arch::FSTATAT;
 use crate::supervisor::Supervisor;
 
 #[derive(Clone, Copy, Debug)]
@@ -252,7 +253,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::openat, answer!(files::openat)),
     (Sysno::openat2, Absent),
     (Sysno::fstat, answer!(status::stat)),
-    (Sysno::newfstatat, answer!(status::stat)),
+    (FSTATAT, answer!(status::stat)),
     (Sysno::statx, answer!(status::stat)),
     (Sysno::readlinkat, answer!(files::readlinkat)),
     (Sysno::flock, answer!(files::flock)),
@@ -341,3 +342,6 @@ const LEGACY_ROWS: &[(Sysno, Row)] = &[
     (Sysno::lchown, Kernel),
     (Sysno::getdents, Kernel),
 ];
+
+#[cfg(not(target_arch = "x86_64"))]
+const LEGACY_ROWS: &[(Sysno, Row)] = &[];

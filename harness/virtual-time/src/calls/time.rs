@@ -20,6 +20,7 @@ pub(super) const TICK: Time = SECOND / 100;
 pub(crate) enum Timeout {
     Milliseconds(i32),
     Timespec(Ptr<Timespec>),
+    #[allow(dead_code, reason = "only a legacy call has it")]
     Timeval(Ptr<Timeval>),
 }
 

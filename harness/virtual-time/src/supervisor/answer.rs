@@ -5,6 +5,7 @@ use std::io::Write;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::batch::reenter_call;
 use super::log::log;
 use super::nodes::Intercept;
 use super::signals::SignalSets;
@@ -106,7 +107,11 @@ impl Supervisor {
             } => {
                 let mut other = *registers;
                 other.set_call(number, arguments);
-                self.set_registers(call.thread, &other);
+                // A container's filter checks the family of a socket, and must not see the descriptor of an `accept` there.
+                let is_filtered = number == libc::SYS_socket as u64 && call.number != number;
+                if !is_filtered || reenter_call(call.thread, &other).is_err() {
+                    self.set_registers(call.thread, &other);
+                }
                 self.let_kernel(then, call, registers);
             }
         }

@@ -7,12 +7,11 @@ use std::fs;
 
 use gimli::{
     BaseAddresses, CfaRule, EhFrame, LittleEndian, RegisterRule, UnwindContext, UnwindSection,
-    X86_64,
 };
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol};
 
 use super::snapshot::MapsLine;
-use crate::arch::{Registers, decode};
+use crate::arch::{Registers, decode, dwarf};
 use crate::memory::Ptr;
 
 const FRAMES_MAX: usize = 12;
@@ -27,6 +26,8 @@ struct Frame {
     at: u64,
     stack: Ptr<u64>,
     base: u64,
+    /// The return address, if it may still be in a register.
+    link: Option<u64>,
 }
 
 impl Symbols {
@@ -37,6 +38,7 @@ impl Symbols {
             at: registers.program_counter(),
             stack: Ptr::new(thread, registers.stack_pointer()),
             base: registers.frame_pointer(),
+            link: registers.link(),
         });
 
         let mut names = Vec::new();
@@ -82,17 +84,19 @@ impl Frame {
         let section = file.section_by_name(".eh_frame")?;
         let bases = BaseAddresses::default().set_eh_frame(section.address());
         let mut context = UnwindContext::new();
-        let row = EhFrame::new(section.data().ok()?, LittleEndian)
+        let mut frames = EhFrame::new(section.data().ok()?, LittleEndian);
+        frames.set_vendor(dwarf::VENDOR);
+        let row = frames
             .unwind_info_for_address(&bases, &mut context, address, EhFrame::cie_from_offset)
             .ok()?;
 
         let top = match *row.cfa() {
             CfaRule::RegisterAndOffset {
-                register: X86_64::RSP,
+                register: dwarf::STACK_POINTER,
                 offset,
             } => self.stack.address.wrapping_add_signed(offset),
             CfaRule::RegisterAndOffset {
-                register: X86_64::RBP,
+                register: dwarf::FRAME_POINTER,
                 offset,
             } => self.base.wrapping_add_signed(offset),
             _ => return None,
@@ -106,15 +110,21 @@ impl Frame {
             _ => None,
         };
         Some(Self {
-            at: saved(X86_64::RA)?,
+            at: saved(dwarf::RETURN_ADDRESS).or(self.link)?,
+            link: None,
             stack: self.stack.with_address(top),
-            base: saved(X86_64::RBP).unwrap_or(self.base),
+            base: saved(dwarf::FRAME_POINTER).unwrap_or(self.base),
         })
     }
 
     fn caller_by_pointer(self) -> Option<Self> {
         let [base, at] = self.stack.with_address::<[u64; 2]>(self.base).read().ok()?;
         let stack = self.stack.with_address(self.base + 16);
-        (self.base >= self.stack.address).then_some(Self { at, stack, base })
+        (self.base >= self.stack.address).then_some(Self {
+            at,
+            stack,
+            base,
+            link: None,
+        })
     }
 }

@@ -13,7 +13,7 @@ use zerocopy::IntoBytes;
 
 use super::clock_page::SCRATCH;
 use super::system::{self, Status, Until};
-use crate::arch::{Registers, injected};
+use crate::arch::{KEEPS_FIRST_ARGUMENT, Registers, injected};
 use crate::memory::{self, Ptr};
 
 /// The words of a call in the table: its number, its arguments and its result.
@@ -93,7 +93,8 @@ impl Batch {
 fn run_table(thread: i32) -> io::Result<bool> {
     let pid = Pid::from_raw(thread);
     let mut registers = Registers::read(thread)?;
-    injected::enter_batch(&mut registers, SCRATCH.start);
+    registers.jump(injected::batch_start());
+    registers.set_batch_table(SCRATCH.start);
     registers.write(thread)?;
 
     loop {
@@ -117,6 +118,18 @@ fn run_table(thread: i32) -> io::Result<bool> {
             _ => {}
         }
     }
+}
+
+/// Gives a thread that has stopped before a call other registers, as if it had made the call with them.
+pub(super) fn reenter_call(thread: i32, registers: &Registers) -> io::Result<()> {
+    if KEEPS_FIRST_ARGUMENT {
+        Ptr::new(thread, SCRATCH.start).write([END, registers.arguments()[0]])?;
+        let mask = system::signal_mask(thread)?;
+        system::set_signal_mask(thread, u64::MAX)?;
+        run_table(thread)?;
+        system::set_signal_mask(thread, mask)?;
+    }
+    Ok(registers.write(thread)?)
 }
 
 /// Lets a thread that has stopped in a call go to the end of it.

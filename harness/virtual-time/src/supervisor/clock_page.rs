@@ -31,14 +31,17 @@ use nix::sys::mman::{MapFlags, ProtFlags, mmap};
 use object::{Object, ObjectSymbol};
 
 use super::system::{self, Status, Until};
-use crate::arch::injected::{self, ADDRESS, CODE, FUNCTIONS, LONGEST_READING, READING};
-use crate::arch::{PAGE_SIZE, Registers, SYSCALL, instructions};
+use crate::arch::injected::{ADDRESS, CODE, CODE_OFFSET, LONGEST_READING, READING};
+use crate::arch::patches::{self, FUNCTIONS};
+use crate::arch::{Registers, SYSCALL, instructions, page_size};
 use crate::kernel::{BEGINNING, Time, UPTIME};
 use crate::memory;
 
-/// The room for the calls that the supervisor makes a program execute. The file ends with it.
+/// The room for the calls that the supervisor makes a program execute. The file ends with it, at a multiple of
+/// every page size.
 pub(super) const SCRATCH: std::ops::Range<u64> = 0x12000..0x20000;
 const LENGTH: u64 = SCRATCH.end - ADDRESS;
+const DATA_BYTES: usize = CODE_OFFSET as usize;
 
 /// The positions of an [`Offer`] in the first page, in words.
 const IDLE_AT: usize = 5;
@@ -85,7 +88,7 @@ pub(super) struct Offer {
 /// The time, which all programs of the world read.
 #[derive(Debug)]
 pub(super) struct ClockPage {
-    words: &'static [AtomicU64; PAGE_SIZE / 8],
+    words: &'static [AtomicU64; DATA_BYTES / 8],
 }
 
 impl ClockPage {
@@ -101,15 +104,15 @@ impl ClockPage {
             [0, BEGINNING, UPTIME, 0, 0, NO_DESCRIPTOR, NO_DESCRIPTOR].map(u64::to_le_bytes);
         file.write_all_at(&times.concat(), 0)?;
         file.write_all_at(TEXT_FILE.as_bytes(), TEXT_FILE_NAME - ADDRESS)?;
-        file.write_all_at(&CODE, PAGE_SIZE as u64)?;
+        file.write_all_at(&CODE, CODE_OFFSET)?;
 
-        let length = NonZeroUsize::new(PAGE_SIZE).expect("a page is not empty");
+        let length = NonZeroUsize::new(DATA_BYTES).expect("a page is not empty");
         let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
         // SAFETY: this is a new mapping of a file that is at least this long, and it is never unmapped. Programs
         // change its words, but only while this process waits for them, and the words are atomic.
         let words = unsafe {
             let page = mmap(None, length, access, MapFlags::MAP_SHARED, &file, 0)?;
-            page.cast::<[AtomicU64; PAGE_SIZE / 8]>().as_ref()
+            page.cast::<[AtomicU64; DATA_BYTES / 8]>().as_ref()
         };
         Ok(Self { words })
     }
@@ -178,8 +181,8 @@ impl ClockPage {
 
 /// Maps the pages into a program that has stopped before its first instruction, and makes its vDSO jump there.
 pub(super) fn install(id: i32, vdso: u64) -> io::Result<()> {
-    let image =
-        memory::read(id, vdso, 2 * PAGE_SIZE).or_else(|_| memory::read(id, vdso, PAGE_SIZE))?;
+    let page = page_size() as usize;
+    let image = memory::read(id, vdso, 2 * page).or_else(|_| memory::read(id, vdso, page))?;
     let parsed = object::File::parse(&*image).map_err(io::Error::other)?;
     let place = |name: &str| {
         let mut symbols = parsed.dynamic_symbols();
@@ -197,19 +200,29 @@ pub(super) fn install(id: i32, vdso: u64) -> io::Result<()> {
     map(id, first)?;
     for (function, place) in places.into_iter().enumerate() {
         if let Some(place) = place {
-            program.write_all_at(&injected::jump_to(function), place)?;
+            let jump = patches::jump_to(function);
+            let covered = place + 1..place + jump.len() as u64;
+            if parsed
+                .dynamic_symbols()
+                .any(|it| covered.contains(&(vdso + it.address())))
+            {
+                return Err(io::Error::other(
+                    "a function of the vDSO is too short for a jump",
+                ));
+            }
+            program.write_all_at(&jump, place)?;
         }
     }
     Ok(())
 }
 
-/// Makes a program open the file, map it and close it, by a `syscall` instruction at an address.
+/// Makes a program open the file, map it and close it, by a [`SYSCALL`] instruction at an address.
 fn map(id: i32, at: u64) -> io::Result<()> {
     let before = Registers::read(id)?;
 
-    // Every `execve` allows `cpuid` again. Some processors cannot forbid it, and programs then see the real answers.
-    let (number, arguments) = instructions::FORBID_CPUID;
-    let _ = call(id, at, &before, number, arguments);
+    instructions::restrict(id, |number, arguments| {
+        drop(call(id, at, &before, number, arguments))
+    });
     // After `chroot`, the file is out of reach.
     let mapped = map_file(id, at, &before);
     before.write(id)?;

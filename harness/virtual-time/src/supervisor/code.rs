@@ -12,8 +12,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use super::snapshot::MapsLine;
 use super::{Supervisor, start, system};
 use crate::Gap;
-use crate::arch::cpuid_sites::{self, Sites};
-use crate::arch::instructions::{CPUID_TRAP, can_forbid_cpuid};
+use crate::arch::{Sites, feature_queries};
 use crate::calls::Call;
 
 /// The files that were searched, by inode, size and time of modification. Devices change in a snapshot.
@@ -23,7 +22,7 @@ pub(super) struct CodeFiles(BTreeMap<(u64, u64, i64, i64), Sites>);
 impl CodeFiles {
     /// Returns `None` if no code has to be changed on this processor.
     pub(super) fn new() -> Option<Self> {
-        (!can_forbid_cpuid()).then(|| Self(BTreeMap::new()))
+        feature_queries::need_patches().then(|| Self(BTreeMap::new()))
     }
 }
 
@@ -73,7 +72,7 @@ impl Supervisor {
         let sites = match known.get(&key) {
             Some(sites) => sites,
             None => {
-                let sites = system::with_mapped(&File::open(path)?, cpuid_sites::find)?;
+                let sites = system::with_mapped(&File::open(path)?, feature_queries::find)?;
                 known.entry(key).or_insert(sites.unwrap_or_default())
             }
         };
@@ -95,6 +94,6 @@ impl Supervisor {
             .iter()
             .filter_map(|at| Some(mapped.start + at.checked_sub(offset)?))
             .filter(|address| mapped.contains(address))
-            .try_for_each(|address| memory.write_all_at(CPUID_TRAP, address))
+            .try_for_each(|address| memory.write_all_at(feature_queries::TRAP, address))
     }
 }

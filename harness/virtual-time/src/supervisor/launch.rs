@@ -24,15 +24,14 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use super::clock_page::ClockPage;
 use super::debugger::Debugger;
 use super::disks::DiskServer;
-use super::link::{
-    ADDRESSES, CLOCK, Link, MEMORY, MOUNT, NAMESPACE, Report, STDERR, STDOUT, TRACE, lost,
-};
+use super::link::{Link, Obstacle, Report, STDERR, STDOUT, lost};
 use super::log::Log;
 use super::mounts::{self, NAME};
-use super::{Process, Supervisor, Thread, start, system, watchdog};
+use super::{Process, Supervisor, Thread, probe, start, system, watchdog};
 use crate::arch::instructions;
 use crate::calls::limits::FILES_MAX;
-use crate::{Error, FOLDER, Outcome, REFUSED_CALLS, World, memory};
+use crate::machine::Lack;
+use crate::{Error, FOLDER, Gap, Outcome, REFUSED_CALLS, World, memory};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
 pub(crate) const USER: u32 = 1000;
@@ -58,6 +57,8 @@ pub(super) fn launch(
     let trace = world.trace.as_ref().map(create).transpose()?;
     let (mut link, [socket, lifeline]) = Link::new().map_err(lost)?;
     let log = Log::of_caller();
+    let [lacks_breakpoints, lacks_counter_trap] = [Lack::Breakpoints, Lack::CounterTrap]
+        .map(|it| world.gaps.is_some() && probe::LACKS.contains(&it));
 
     let mut kept = vec![
         socket.as_raw_fd(),
@@ -80,18 +81,22 @@ pub(super) fn launch(
     });
     let (disks, machine) = match prepared {
         Ok(prepared) => prepared,
-        Err(error) => reporter.end(&Report::obstacle(NAMESPACE)(error)),
+        Err(error) => reporter.end(&Report::obstacle(Obstacle::Namespace)(error)),
     };
     help(
         reporter,
         lifeline,
         sched_getcpu().ok(),
         Box::new(move |reporter: &mut Reporter| {
-            let layers = mounts::mount_all(world).map_err(Report::obstacle(MOUNT))?;
+            let layers = mounts::mount_all(world).map_err(Report::obstacle(Obstacle::Mount))?;
             reporter.send_folder();
             let mut supervisor = start_world(world, trace, log)?;
             (supervisor.disks, supervisor.debugger) = (disks, debugger);
             supervisor.branches.hold = hold;
+            supervisor.lacks_breakpoints = lacks_breakpoints;
+            supervisor
+                .gaps
+                .extend(lacks_counter_trap.then_some(Gap::Counter));
             supervisor.run_or_hold(world, reporter, [&machine, &layers])
         }),
     )
@@ -140,12 +145,18 @@ pub(super) fn help(
         | CloneFlags::CLONE_NEWNET
         | CloneFlags::CLONE_NEWIPC
         | CloneFlags::CLONE_NEWUTS;
-    let entered = unshare(own).and_then(|()| sethostname(NAME));
+    let entered = unshare(own);
+    if entered.is_ok()
+        && let Err(error) = sethostname(NAME)
+    {
+        reporter.end(&Report::Obstacle(Obstacle::HostName, error as i32));
+    }
+
     match entered
         .map_err(io::Error::from)
         .and_then(|()| system::fork_alone())
     {
-        Err(error) => reporter.end(&Report::obstacle(NAMESPACE)(error)),
+        Err(error) => reporter.end(&Report::obstacle(Obstacle::Namespace)(error)),
         Ok(ForkResult::Parent { child }) => {
             drop((reporter, work));
             let _ = File::from(lifeline).read_to_end(&mut Vec::new());
@@ -233,9 +244,9 @@ fn start_world(world: &World, trace: Option<File>, log: Log) -> Result<Superviso
     // The time at which this folder was created, by the same clock that the kernel uses for files.
     let made = fs::metadata(FOLDER).and_then(|folder| folder.modified());
     let started = made
-        .map_err(Report::obstacle(CLOCK))?
+        .map_err(Report::obstacle(Obstacle::Clock))?
         .duration_since(UNIX_EPOCH);
-    let started = started.map_err(|_| Report::Obstacle(CLOCK, nix::libc::EINVAL))?;
+    let started = started.map_err(|_| Report::Obstacle(Obstacle::Clock, nix::libc::EINVAL))?;
 
     for (name, text) in &world.files {
         fs::write(Path::new(FOLDER).join(name), text).map_err(Report::failed)?;
@@ -255,14 +266,14 @@ fn start_world(world: &World, trace: Option<File>, log: Log) -> Result<Superviso
         .stdin(Stdio::null())
         .stdout(file(STDOUT)?)
         .stderr(file(STDERR)?);
-    let clock = ClockPage::new().map_err(Report::obstacle(MOUNT))?;
+    let clock = ClockPage::new().map_err(Report::obstacle(Obstacle::Mount))?;
     // Programs do this too, but their errors cannot be told apart.
-    system::fix_addresses().map_err(Report::obstacle(ADDRESSES))?;
+    system::fix_addresses().map_err(Report::obstacle(Obstacle::Addresses))?;
     let first = start::start(&mut command, world).map_err(|error| match error.raw_os_error() {
-        Some(nix::libc::EPERM) => Report::obstacle(TRACE)(error),
+        Some(nix::libc::EPERM) => Report::obstacle(Obstacle::Trace)(error),
         _ => Report::failed(error),
     })?;
-    memory::check_access(first).map_err(Report::obstacle(MEMORY))?;
+    memory::check_access(first).map_err(Report::obstacle(Obstacle::Memory))?;
 
     let mut supervisor = Supervisor::new(world, clock, started, trace, first);
     supervisor.log = log;
@@ -281,8 +292,8 @@ impl Supervisor {
         let _ = system::interrupt_every(watchdog::TICK);
         // Programs may not use `rdtsc` and `cpuid`. If the supervisor might, Linux would write a control register at each
         // switch between them, which triples the cost of a stop in a virtual machine. So it has no real clock from here on.
-        let _ = instructions::forbid_time_stamps();
-        let ending = instructions::with_cpuid(false, || self.run(reporter))?;
+        let _ = system::forbid_counter();
+        let ending = instructions::like_programs(|| self.run(reporter))?;
 
         // These files are only diagnostics, and the world's folder may be full.
         if !self.refused.is_empty() {

@@ -19,8 +19,9 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::{Deserialize, Serialize};
 
 use super::log::Line;
-use super::system;
+use super::{probe, system};
 use crate::cpu::{Consumer, USED};
+use crate::machine::Forbidden;
 use crate::{Error, Outcome, World};
 
 /// The files with the output of the first program.
@@ -33,41 +34,48 @@ const TICK: Timespec = Timespec {
     tv_nsec: 20_000_000,
 };
 
-/// The steps that a machine may forbid, and what helps in each case.
-const REMEDIES: [(&str, &str); 6] = [
-    (
-        "cannot create a user namespace",
-        "Allow user namespaces with sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
-         container needs --security-opt seccomp=unconfined",
-    ),
-    (
-        "cannot mount in a user namespace",
-        "Linux 5.12 or later is needed; a container needs --security-opt systempaths=unconfined --security-opt \
-         apparmor=unconfined",
-    ),
-    (
-        "cannot trace a process",
-        "Allow ptrace with sysctl kernel.yama.ptrace_scope=1; a container needs --cap-add SYS_PTRACE",
-    ),
-    (
-        "cannot read the clock",
-        "Set the machine's clock to a date after 1970",
-    ),
-    (
-        "cannot turn off address randomization",
-        "Allow the system call personality; a container needs --security-opt seccomp=unconfined",
-    ),
-    (
-        "cannot access the memory of a process",
-        "Allow the system calls process_vm_readv and process_vm_writev; a container needs --security-opt seccomp=unconfined",
-    ),
-];
-pub(super) const NAMESPACE: usize = 0;
-pub(super) const MOUNT: usize = 1;
-pub(super) const TRACE: usize = 2;
-pub(super) const CLOCK: usize = 3;
-pub(super) const ADDRESSES: usize = 4;
-pub(super) const MEMORY: usize = 5;
+/// A step of a world's start that a machine may forbid.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Obstacle {
+    Namespace,
+    HostName,
+    Mount,
+    Trace,
+    Clock,
+    Addresses,
+    Memory,
+}
+
+impl Obstacle {
+    fn what(self) -> &'static str {
+        match self {
+            Self::Namespace => "cannot create a user namespace",
+            Self::HostName => "cannot call sethostname",
+            Self::Mount => "cannot mount in a user namespace",
+            Self::Trace => "cannot trace a process",
+            Self::Clock => "cannot read the clock",
+            Self::Addresses => {
+                "cannot turn off address randomization with the system call personality"
+            }
+            Self::Memory => {
+                "cannot access the memory of a process with process_vm_readv and process_vm_writev"
+            }
+        }
+    }
+
+    fn remedy(self, code: i32) -> &'static str {
+        match self {
+            Self::Clock => "Set the machine's clock to a date after 1970",
+            Self::HostName | Self::Addresses | Self::Memory => Forbidden::Call.remedy(),
+            // An old kernel lacks `mount_setattr`.
+            Self::Mount if code == Errno::ENOSYS as i32 => Forbidden::Mounts.remedy(),
+            _ if probe::is_filtered() => Forbidden::Call.remedy(),
+            Self::Namespace => Forbidden::Namespaces.remedy(),
+            Self::Mount => Forbidden::Mounts.remedy(),
+            Self::Trace => Forbidden::Tracing.remedy(),
+        }
+    }
+}
 
 /// A message from the supervisor. Any but `Log`, `Cpu` and `Asked` is its last.
 #[derive(Serialize, Deserialize)]
@@ -81,12 +89,12 @@ pub(super) enum Report {
     Held(Duration),
     /// The program cannot be started, or a snapshot cannot be taken or restored.
     Failed(String),
-    /// One of the [`REMEDIES`], and the error of its step.
-    Obstacle(usize, i32),
+    /// A step has failed with this error.
+    Obstacle(Obstacle, i32),
 }
 
 impl Report {
-    pub(super) fn obstacle(step: usize) -> impl Fn(io::Error) -> Self {
+    pub(super) fn obstacle(step: Obstacle) -> impl Fn(io::Error) -> Self {
         move |error| Self::Obstacle(step, error.raw_os_error().unwrap_or(0))
     }
 
@@ -98,11 +106,10 @@ impl Report {
     pub(super) fn into_error(self, world: &World) -> Error {
         let error = match self {
             Self::Obstacle(step, code) => {
-                let (what, remedy) = REMEDIES[step];
                 return Error::Machine {
-                    what,
+                    what: step.what(),
                     error: io::Error::from_raw_os_error(code),
-                    remedy,
+                    remedy: step.remedy(code),
                 };
             }
             Self::Failed(error) | Self::Log(Line(_, _, error)) => error,

@@ -14,7 +14,7 @@ use super::system::{self, Status, Until};
 use crate::abi::signal_bit;
 use crate::arch::counting::CountingLoop;
 use crate::arch::step::Step;
-use crate::arch::{Registers, vector_registers};
+use crate::arch::{Registers, Reservation, vector_registers};
 use crate::draw::{Digest, Domain, KeyedRng};
 
 /// A loop in which a thread waits.
@@ -60,24 +60,30 @@ impl Loop {
         Self {
             steps: round.len(),
             memory,
-            may_lock: round.iter().any(Step::is_atomic),
+            may_lock: round.iter().any(|step| step.is_atomic),
             has_limit,
         }
     }
 }
 
 /// Runs a function that takes steps. If SIGTRAP were blocked at one, Linux would unblock it and remove its handler.
-fn stepping<T>(id: i32, work: impl FnOnce() -> Result<T, NoLoop>) -> Result<T, NoLoop> {
+fn stepping<T>(
+    id: i32,
+    work: impl FnOnce(&mut Reservation) -> Result<T, NoLoop>,
+) -> Result<T, NoLoop> {
     let mask = system::signal_mask(id)?;
     system::set_signal_mask(id, mask & !signal_bit(libc::SIGTRAP))?;
-    let result = work();
+    let result = work(&mut Reservation::default());
     // This fails if the thread was killed in the meantime.
     let _ = system::set_signal_mask(id, mask);
     result
 }
 
-fn take_steps(id: i32, count: usize) -> Result<(), NoLoop> {
+fn take_steps(id: i32, reservation: &mut Reservation, count: usize) -> Result<(), NoLoop> {
     for _ in 0..count {
+        if reservation.emulate(id)? {
+            continue;
+        }
         system::resume(id, Until::NextInstruction, 0)?;
         let status = system::wait_for(id)?;
         if status != Status::Signal(libc::SIGTRAP) || system::is_at_breakpoint(id) {
@@ -99,20 +105,24 @@ fn vector_digest(id: i32) -> Result<u64, NoLoop> {
 
 /// Follows a thread for up to `most` steps. If it waits in a loop, leaves it at a point that is the same in each run.
 pub(super) fn find(id: i32, most: usize) -> Result<Loop, NoLoop> {
-    stepping(id, || {
+    stepping(id, |reservation| {
         let hash = KeyedRng::new(0, Domain::Schedule);
         let (mut steps, mut states, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
         // Memory is a sum of hashes, so the order of two states does not depend on where the steps began.
         let (mut memory, mut vectors) = (0, vector_digest(id)?);
         for index in 0..most {
             let mut step = next_step(id)?;
-            let state = (step.registers.loop_state(), vectors, memory);
+            let state = (step.registers.loop_state(), vectors, memory, *reservation);
             if let Some(start) = seen.insert(state, index) {
-                take_steps(id, resting_point(&steps[start..], &states[start..]))?;
+                take_steps(
+                    id,
+                    reservation,
+                    resting_point(&steps[start..], &states[start..]),
+                )?;
                 return Ok(Loop::new(&steps[start..], false));
             }
 
-            take_steps(id, 1)?;
+            take_steps(id, reservation, 1)?;
             step.complete(id);
             memory += step.change(|address, byte| hash.of(address, byte.into()));
             if step.uses_vectors {
@@ -122,14 +132,14 @@ pub(super) fn find(id: i32, most: usize) -> Result<Loop, NoLoop> {
             states.push(state);
         }
 
-        let vectors: Vec<u64> = states.iter().map(|(_, vectors, _)| *vectors).collect();
+        let vectors: Vec<u64> = states.iter().map(|(_, vectors, ..)| *vectors).collect();
         let (start, length) = last_rounds(&steps, &vectors).ok_or(NoLoop::Works)?;
         let rounds = [0, 1, 2].map(|round| &steps[start + round * length..][..length]);
         let counting = CountingLoop::of(rounds).ok_or(NoLoop::Works)?;
-        take_steps(id, start + 4 * length - most)?;
+        take_steps(id, reservation, start + 4 * length - most)?;
         counting.skip_rounds(id)?;
         // Another round makes the flags fit the counters.
-        take_steps(id, length)?;
+        take_steps(id, reservation, length)?;
         Ok(Loop::new(rounds[2], counting.has_limit()))
     })
 }
@@ -139,7 +149,7 @@ pub(super) fn find(id: i32, most: usize) -> Result<Loop, NoLoop> {
 fn resting_point(round: &[Step], states: &[impl Ord]) -> usize {
     let atomic = round
         .iter()
-        .filter(|step| step.is_atomic())
+        .filter(|step| step.is_atomic)
         .flat_map(|step| &step.accesses);
     let locks: BTreeSet<u64> = atomic
         .flat_map(|it| (it.address..).take(it.before.len()))
@@ -181,10 +191,10 @@ fn last_rounds(steps: &[Step], vectors: &[u64]) -> Option<(usize, usize)> {
 
 /// Moves a thread on in its loop, until it is before the next atomic instruction.
 pub(super) fn advance_to_lock(id: i32, found: &Loop) -> Result<(), NoLoop> {
-    stepping(id, || {
+    stepping(id, |reservation| {
         for _ in 0..found.steps {
-            take_steps(id, 1)?;
-            if next_step(id)?.is_atomic() {
+            take_steps(id, reservation, 1)?;
+            if next_step(id)?.is_atomic {
                 break;
             }
         }

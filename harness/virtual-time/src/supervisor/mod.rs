@@ -27,6 +27,7 @@ pub(crate) mod mounts;
 mod nodes;
 mod output;
 mod paths;
+pub(crate) mod probe;
 mod process;
 mod shortcuts;
 mod signals;
@@ -94,6 +95,7 @@ pub(crate) struct Supervisor {
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
     pub(crate) gaps: BTreeSet<Gap>,
+    lacks_breakpoints: bool,
     /// The refusals after which earlier processes kept running.
     pub(crate) survived_refusals: crate::calls::RefusalCounts,
     pub(crate) log: Log,
@@ -170,6 +172,7 @@ impl Supervisor {
             inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
             gaps: BTreeSet::new(),
+            lacks_breakpoints: false,
             survived_refusals: BTreeMap::new(),
             log: Log::default(),
             processor: Processor::default(),

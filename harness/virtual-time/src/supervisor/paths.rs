@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use nix::libc;
 
 use super::Supervisor;
+use crate::arch::SYS_RENAMEAT;
 use crate::calls::Call;
 
 /// The paths by process and descriptor.
@@ -52,7 +53,7 @@ impl Supervisor {
             }
             libc::SYS_close_range
             | libc::SYS_dup3
-            | libc::SYS_renameat
+            | SYS_RENAMEAT
             | libc::SYS_renameat2
             | libc::SYS_unlinkat => true,
             _ => false,

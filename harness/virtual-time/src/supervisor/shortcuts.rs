@@ -9,13 +9,16 @@
 //!
 //! glibc has two shortcuts, which take no virtual time: the read that follows a poll, and the wake-up at the end of
 //! `pthread_mutex_unlock`.
+//!
+//! On arm64, Go is only recognised, and no program takes an offer.
 
 use nix::libc;
 
 use super::Supervisor;
 use super::clock_page::{OFFERED_MAX, Offer};
 use crate::arch::Registers;
-use crate::arch::injected::{self, Runtime, SITE_BYTES};
+use crate::arch::injected::Runtime;
+use crate::arch::patches::{self, SITE_BYTES};
 use crate::calls::Call;
 use crate::kernel::Kind;
 
@@ -74,7 +77,7 @@ impl Supervisor {
             return;
         }
 
-        let patched = injected::patch_site(call.thread, call.at);
+        let patched = patches::patch_site(call.thread, call.at);
         let shortcuts = &mut self.process_mut(call).shortcuts;
         shortcuts.seen.push(call.at);
         if patched.is_some() && !shortcuts.is_go() {

@@ -17,7 +17,7 @@ use seccompiler::{
 
 use super::{batch, clock_page, system};
 use crate::World;
-use crate::arch::{Registers, SECCOMP_ARCH, legacy};
+use crate::arch::{Registers, SECCOMP_ARCH, instructions, legacy};
 use crate::calls::table::{self, Row};
 use crate::length::LENGTH_ONLY;
 use crate::memory::{self, Ptr};
@@ -175,7 +175,11 @@ pub(super) fn prepare_program(id: i32, random: &[u8]) -> io::Result<u64> {
             [libc::AT_NULL, _] => break,
             [libc::AT_RANDOM, address] => memory::write(id, address, random)?,
             [libc::AT_SYSINFO_EHDR, address] => vdso = Some((entry, address)),
-            _ => {}
+            [key, value] => {
+                if let Some(visible) = instructions::visible_features(key) {
+                    entry.write([key, value & visible])?;
+                }
+            }
         }
         entry = entry.at(1);
     }

@@ -30,14 +30,15 @@ use nix::sys::socket::{
     ControlMessage, ControlMessageOwned, MsgFlags, UnixAddr, bind, recvmsg, sendmsg,
 };
 use nix::unistd::{ForkResult, fork};
+use rustix::process::{TimeStampCounterReadability, set_time_stamp_counter_readability};
 use rustix::thread::{
     CapabilitiesSecureBits, CapabilitySet, capabilities, configure_capability_in_ambient_set,
     set_capabilities, set_capabilities_secure_bits,
 };
 use seccompiler::BpfProgram;
+use syscalls::Sysno;
 
 use crate::abi::TimerSiginfo;
-use crate::arch::instructions::forbid_time_stamps;
 use crate::kernel::Alarm;
 
 /// Forks a process that has a single thread.
@@ -69,17 +70,35 @@ pub(super) fn fork_beside_threads(kept: &[RawFd]) -> io::Result<ForkResult> {
     Ok(forked)
 }
 
+/// Returns whether a filter refuses one of the calls in [`probe`](super::probe), or Linux lacks it. Linux rejects the
+/// arguments of those calls before it checks any rights.
+pub(super) fn is_refused(call: Sysno) -> bool {
+    const BAD: i64 = -1;
+    // SAFETY: -1 is not a valid address, descriptor, process or set of flags for these calls, so they change nothing.
+    let result = unsafe { libc::syscall(call.id().into(), BAD, BAD, BAD, BAD, BAD, BAD) };
+    matches!(
+        Errno::result(result),
+        Err(Errno::EPERM | Errno::EACCES | Errno::ENOSYS)
+    )
+}
+
 /// Turns off address randomization for the programs that this process starts.
 pub(super) fn fix_addresses() -> io::Result<()> {
     personality::set(personality::get()? | Persona::ADDR_NO_RANDOMIZE)?;
     Ok(())
 }
 
+/// Makes a read of the processor's counter raise SIGSEGV, in this process and its children.
+pub(super) fn forbid_counter() -> rustix::io::Result<()> {
+    set_time_stamp_counter_readability(TimeStampCounterReadability::RaiseSIGSEGV)
+}
+
 /// Starts a program so that it is traced, is always at the same addresses, and has filters for its calls.
 pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) {
     let prepare = move || {
         fix_addresses()?;
-        forbid_time_stamps()?;
+        // Linux can do this on arm64 only since 6.12. Without it, the run has a gap.
+        let _ = forbid_counter();
         pass_on(CapabilitySet::SYS_CHROOT)?;
         nix::sys::ptrace::traceme()?;
         // The filter that stops threads is installed last, because calls that stop fail until the supervisor has seen
@@ -170,6 +189,27 @@ pub(super) fn resume(thread: i32, until: Until, signal: i32) -> io::Result<()> {
     // SAFETY: these requests take only numbers. (nix has no names for real-time signals, which C libraries use.)
     let result = unsafe { libc::ptrace(request, thread, 0_usize, signal as usize) };
     checked(result).map(drop)
+}
+
+/// Reads one of the register sets `NT_…` of a stopped thread, as far as it fits. Returns the number of bytes.
+pub(crate) fn read_register_set(thread: i32, set: usize, bytes: &mut [u8]) -> Result<usize, Errno> {
+    let mut room = libc::iovec {
+        iov_base: bytes.as_mut_ptr().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the call writes at most as many bytes as the slice has, and then their number.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, thread, set, &raw mut room) })?;
+    Ok(room.iov_len)
+}
+
+pub(crate) fn write_register_set(thread: i32, set: usize, bytes: &[u8]) -> Result<(), Errno> {
+    let mut room = libc::iovec {
+        iov_base: bytes.as_ptr().cast_mut().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the call only reads the bytes.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETREGSET, thread, set, &raw mut room) })
+        .map(drop)
 }
 
 /// Returns whether a thread has stopped at an address in one of its debug registers.

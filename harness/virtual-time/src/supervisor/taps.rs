@@ -12,6 +12,7 @@ use nix::libc;
 
 use super::Supervisor;
 
+use crate::arch::SYS_RENAMEAT;
 use crate::calls::{Buffers, Call};
 use crate::containers::Tap;
 use crate::kernel::FileId;
@@ -21,7 +22,7 @@ const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// The calls that can give a path another file without creating one.
 const RENAMES: [i64; 4] = [
-    libc::SYS_renameat,
+    SYS_RENAMEAT,
     libc::SYS_renameat2,
     libc::SYS_linkat,
     libc::SYS_symlinkat,

@@ -10,7 +10,8 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <x86intrin.h>
+
+#include "counter.h"
 
 static pthread_mutex_t mutex;
 static volatile int total, faults;
@@ -70,13 +71,13 @@ static void a_signal_ends_a_wait_for_a_child_that_has_just_stopped(void) {
 
 static void count_fault(int number) { faults++; }
 
-static void rdtsc_keeps_handler_and_mask(void) {
+static void counter_keeps_handler_and_mask(void) {
     sigset_t set;
     sigemptyset(&set);
     sigaddset(&set, SIGSEGV);
     signal(SIGSEGV, count_fault);
     sigprocmask(SIG_BLOCK, &set, NULL);
-    assert(__rdtsc() > 0);
+    assert(read_counter() > 0);
     raise(SIGSEGV);
     assert(faults == 0);
     sigprocmask(SIG_UNBLOCK, &set, NULL);
@@ -96,7 +97,7 @@ int main(int argc, char **argv) {
     mutexes_inherit_priority();
     stops_are_reported_once();
     a_signal_ends_a_wait_for_a_child_that_has_just_stopped();
-    rdtsc_keeps_handler_and_mask();
+    counter_keeps_handler_and_mask();
     creat_modifies(argv[1]);
     assert(syscall(SYS_gettimeofday, NULL, NULL) == 0);
     puts("ok");

@@ -127,10 +127,10 @@ def pipes() -> Seen:
     reader = os.open("fifo", os.O_RDONLY | os.O_NONBLOCK)
     yield events(reader), os.read(reader, 1), stat.S_ISFIFO(os.fstat(reader).st_mode)
     writer = os.open("fifo", os.O_WRONLY | os.O_NONBLOCK)
-    fcntl.fcntl(writer, 1031, 8192)  # F_SETPIPE_SZ
-    yield os.write(writer, bytes(10_000)), attempt(os.write, writer, b"x"), events(writer)
+    fcntl.fcntl(writer, 1031, 1 << 16)  # F_SETPIPE_SZ
+    yield os.write(writer, bytes(70_000)), attempt(os.write, writer, b"x"), events(writer)
     os.close(writer)
-    yield events(reader), len(os.read(os.open(f"/dev/fd/{reader}", os.O_RDONLY | os.O_NONBLOCK), 10_000))
+    yield events(reader), len(os.read(os.open(f"/dev/fd/{reader}", os.O_RDONLY | os.O_NONBLOCK), 70_000))
 
 
 def long_write() -> Seen:
@@ -183,9 +183,10 @@ def native_aio() -> Seen:
     counter, file = os.eventfd(0), os.open("aio", os.O_RDWR | os.O_CREAT)
     fields = (42, 0, 0, 1, 0, file, ctypes.addressof(data), 5, 2, 0, 1, counter)
     request = ctypes.create_string_buffer(struct.pack("QIIHhIQQqQII", *fields))
-    yield libc.syscall(206, 4, ctypes.byref(context))
-    yield libc.syscall(209, context, ctypes.c_long(1), ctypes.byref(ctypes.pointer(request))), os.eventfd_read(counter)
-    yield libc.syscall(208, context, ctypes.c_long(1), ctypes.c_long(1), done, None), struct.unpack("QQqq", done)[::2]
+    setup, submit, get_events = (0, 2, 4) if os.uname().machine == "aarch64" else (206, 209, 208)
+    yield libc.syscall(setup, 4, ctypes.byref(context))
+    yield libc.syscall(submit, context, ctypes.c_long(1), ctypes.byref(ctypes.pointer(request))), os.eventfd_read(counter)
+    yield libc.syscall(get_events, context, ctypes.c_long(1), ctypes.c_long(1), done, None), struct.unpack("QQqq", done)[::2]
     yield os.pread(file, 9, 0)
 
 

@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <x86intrin.h>
+
+#include "counter.h"
 
 static volatile int is_set, rounds;
 static volatile union { int whole; short half; } scratch;
@@ -41,7 +42,7 @@ int main(int argc, char **argv) {
     WAY("limit") while (!is_set && count < 2000000000) count++;
     WAY("in-vain") while (!rounds && count < 2000000000) count++;
     WAY("yield") while (!is_set) sched_yield();
-    WAY("rdtsc") while (!is_set) scratch.whole = __rdtsc();
+    WAY("counter") while (!is_set) scratch.whole = read_counter();
     WAY("log") while (!is_set) fputc('.', stderr);
     WAY("send") while (!is_set) sendto(udp, "?", 1, 0, (struct sockaddr *)&nobody, sizeof nobody);
     printf("%ld\n", count + rounds);

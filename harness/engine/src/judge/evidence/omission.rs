@@ -57,6 +57,10 @@ pub enum Omission {
     IoUringRefused,
     /// Virtual time could not hide the random numbers of the processor from a program.
     RdrandVisible { program: String },
+    /// The kernel could not hide the processor's counter, which shows real time.
+    CounterVisible,
+    /// The machine has no hardware breakpoints, so threads switched only at system calls.
+    NoPreemption,
     /// The database was already running, so no fault could be injected.
     RunningDatabase,
     /// Balances were read from replicas, which may lag, so only their total and their signs were checked.
@@ -214,6 +218,8 @@ impl Omission {
             | Self::OnlyTotalChecked
             | Self::IoUringRefused
             | Self::RdrandVisible { .. }
+            | Self::CounterVisible
+            | Self::NoPreemption
             | Self::OptionUnused { .. }
             | Self::OperationsLeft { .. }
             | Self::OperationsUnread { .. }

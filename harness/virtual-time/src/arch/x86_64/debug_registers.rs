@@ -89,6 +89,11 @@ impl Watchpoints {
         read(self.thread, STATUS).unwrap_or(0) & self.slots != 0
     }
 
+    /// Returns whether the write that made one fire still needs a single step. It never does.
+    pub(crate) fn prepare_step(self) -> bool {
+        false
+    }
+
     pub(crate) fn remove(self) {
         let _ = write(self.thread, CONTROL, self.before);
     }

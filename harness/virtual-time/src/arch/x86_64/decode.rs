@@ -1,14 +1,9 @@
 //! Decodes the machine code of programs, for spin detection and pre-emption.
 
-use std::ops::Range;
-
 use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction};
 
-use super::ADDRESS_MAX;
+use crate::arch::CODE;
 use crate::memory;
-
-/// The addresses at which a program may have code.
-const CODE: Range<u64> = 1 << 20..ADDRESS_MAX;
 
 /// Decodes an instruction. It is invalid if the memory cannot be read.
 pub(super) fn instruction_at(thread: i32, address: u64) -> Instruction {

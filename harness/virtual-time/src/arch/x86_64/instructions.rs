@@ -8,9 +8,8 @@
 
 use std::arch::x86_64::__cpuid_count;
 use std::collections::BTreeMap;
-use std::{fs, io};
+use std::fs;
 
-use nix::errno::Errno;
 use nix::libc;
 
 use super::Registers;
@@ -19,7 +18,7 @@ use crate::memory;
 
 pub(super) const CPUID: &[u8] = &[0x0f, 0xa2];
 /// `int 0xa2`, which raises SIGSEGV. It replaces `cpuid` where the processor cannot forbid that.
-pub(crate) const CPUID_TRAP: &[u8] = &[0xcd, 0xa2];
+pub(super) const CPUID_TRAP: &[u8] = &[0xcd, 0xa2];
 const RDTSC: &[u8] = &[0x0f, 0x31];
 const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
 
@@ -107,19 +106,12 @@ pub(crate) fn cpuinfo() -> Option<String> {
     Some(lines.collect::<String>() + "\n")
 }
 
-/// Makes `rdtsc` raise SIGSEGV in this process and its children.
-pub(crate) fn forbid_time_stamps() -> io::Result<()> {
-    // SAFETY: the call takes only a number and no memory.
-    let result = unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0, 0, 0) };
-    Ok(Errno::result(result).map(drop)?)
-}
-
 /// The `arch_prctl` that allows `cpuid`, or makes it raise SIGSEGV.
 const ARCH_SET_CPUID: u64 = 0x1012;
 const ARCH_GET_CPUID: u64 = 0x1011;
 
 /// Returns whether the processor can forbid `cpuid`.
-pub(crate) fn can_forbid_cpuid() -> bool {
+pub(super) fn can_forbid_cpuid() -> bool {
     // SAFETY: the request only returns a number.
     with_cpuid(
         false,
@@ -128,7 +120,7 @@ pub(crate) fn can_forbid_cpuid() -> bool {
 }
 
 /// Runs a function with `cpuid` allowed or forbidden in this thread. Does nothing more if the processor cannot forbid it.
-pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
+fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
     // std and the crates that use it ask once which instructions exist, and remember the answer.
     let _ = std::hint::black_box(is_x86_feature_detected!("avx2"));
     // SAFETY: both requests take a number and no address, and only change whether an instruction traps.
@@ -143,6 +135,18 @@ pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// The number and the arguments of the call with which a program forbids `cpuid` for itself.
-pub(crate) const FORBID_CPUID: (i64, [u64; 6]) =
-    (libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0, 0, 0, 0, 0]);
+/// Runs a function with the same instructions forbidden as in programs, so that switches to them are fast.
+pub(crate) fn like_programs<T>(work: impl FnOnce() -> T) -> T {
+    with_cpuid(false, work)
+}
+
+/// Prepares a program that has just started. `call` makes it execute a system call.
+pub(crate) fn restrict(_thread: i32, call: impl FnOnce(i64, [u64; 6])) {
+    // Every `execve` allows `cpuid` again. If the processor cannot forbid it, the code is patched.
+    call(libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0, 0, 0, 0, 0]);
+}
+
+/// Returns the bits that programs may see in an entry of the auxiliary vector, if some are hidden.
+pub(crate) fn visible_features(_key: u64) -> Option<u64> {
+    None
+}

@@ -31,15 +31,8 @@ pub(crate) struct EpollEvent {
     pub(crate) data: u64,
 }
 
-/// `struct elf_prstatus`, the note about a thread in a core file.
-#[derive(Clone, Copy, Debug, Default, FromBytes, IntoBytes, Immutable)]
-#[repr(C)]
-pub(crate) struct PrStatus {
-    pub(crate) _signal_information: [u32; 3],
-    pub(crate) signal: u16,
-    pub(crate) _signal_sets: [u16; 9],
-    pub(crate) thread: i32,
-    pub(crate) _ids_and_times: [u32; 19],
-    pub(crate) registers: [u64; 27],
-    pub(crate) _has_float_registers: u64,
+impl EpollEvent {
+    pub(crate) fn new(events: u32, data: u64) -> Self {
+        Self { events, data }
+    }
 }

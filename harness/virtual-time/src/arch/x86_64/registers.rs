@@ -6,9 +6,7 @@ use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 use nix::unistd::Pid;
 
 use super::SYSCALL;
-
-/// The call number that makes Linux skip a call, and leave the result register alone.
-pub(crate) const NO_CALL: u64 = u64::MAX;
+use crate::arch::NO_CALL;
 
 /// The registers and flags that are compared to detect a spin loop.
 pub(crate) type LoopState = [u64; 18];
@@ -39,6 +37,21 @@ impl Registers {
 
     pub(crate) fn frame_pointer(&self) -> u64 {
         self.0.rbp
+    }
+
+    /// Returns the return address of a function that has not saved it, if a register has that.
+    pub(crate) fn link(&self) -> Option<u64> {
+        None
+    }
+
+    /// Tells the code for batches where its table is.
+    pub(crate) fn set_batch_table(&mut self, address: u64) {
+        self.0.r12 = address;
+    }
+
+    /// Adds the registers that Linux hides at the end of a call, after the thread has run a batch. There are none.
+    pub(crate) fn complete(&mut self, _thread: i32) -> Result<(), Errno> {
+        Ok(())
     }
 
     /// Returns the number of the call that the thread is in, or [`NO_CALL`].
@@ -95,7 +108,7 @@ impl Registers {
     }
 
     /// Returns the general registers, in the order of their numbers in instructions.
-    pub(super) fn general(&mut self) -> [&mut u64; 16] {
+    pub(in crate::arch) fn general(&mut self) -> [&mut u64; 16] {
         let user_regs_struct {
             rax,
             rcx,

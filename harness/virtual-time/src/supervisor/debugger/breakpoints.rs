@@ -10,6 +10,7 @@ use std::os::unix::fs::FileExt;
 
 use crate::arch::BREAKPOINT;
 use crate::arch::debug_registers::{SLOTS, Watchpoints};
+use crate::supervisor::system::{self, Until};
 
 #[derive(Debug)]
 pub(super) struct Breakpoints {
@@ -85,6 +86,16 @@ impl Breakpoints {
     /// Returns whether a thread's last debug exception came from a watchpoint.
     pub(super) fn has_fired(&self) -> bool {
         self.watching.is_some_and(Watchpoints::has_fired)
+    }
+
+    /// Completes the write at which a watchpoint has fired, if the processor stops before it.
+    pub(super) fn finish_write(&mut self, thread: i32) {
+        if self.watching.is_some_and(Watchpoints::prepare_step) {
+            self.lift();
+            // If the thread was killed in the meantime, its next stop says so.
+            let _ = system::resume(thread, Until::NextInstruction, 0)
+                .and_then(|()| system::wait_for(thread));
+        }
     }
 
     /// Puts them in place for a thread that is about to run.

@@ -15,7 +15,7 @@ use super::gdb::Session;
 use super::moment::root_and_program;
 use super::packets::hex;
 use crate::abi::signal_bit;
-use crate::arch::{BREAKPOINT, Registers};
+use crate::arch::{BREAKPOINT_ADVANCE, BREAKPOINT_CODE, Registers};
 use crate::inspection::Notice;
 use crate::supervisor::Supervisor;
 use crate::supervisor::system::{self, Status, Until};
@@ -109,13 +109,13 @@ impl Session {
         let mut registers = Registers::read(thread).ok()?;
 
         // A function that gdb calls returns to a breakpoint on the stack, which is not executable.
-        if signal == libc::SIGSEGV || code == libc::SI_KERNEL {
+        if signal == libc::SIGSEGV || code == BREAKPOINT_CODE {
             let executed = if signal == libc::SIGTRAP {
-                BREAKPOINT.len()
+                BREAKPOINT_ADVANCE
             } else {
                 0
             };
-            let address = registers.program_counter().wrapping_sub(executed as u64);
+            let address = registers.program_counter().wrapping_sub(executed);
             if !self.breakpoints.contains(address) {
                 return None;
             }
@@ -125,9 +125,13 @@ impl Session {
         }
 
         let is_hardware = code == libc::TRAP_HWBKPT;
-        let is_step = self.stepping == Some(thread) && code > 0 && !is_hardware;
+        // A step over a system call ends with code 0 on arm64.
+        let is_step = self.stepping == Some(thread) && code >= 0 && !is_hardware;
         if !(is_step || is_hardware && self.breakpoints.has_fired()) {
             return None;
+        }
+        if is_hardware {
+            self.breakpoints.finish_write(thread);
         }
         Some(self.watch_reason().or(is_step.then(String::new)))
     }

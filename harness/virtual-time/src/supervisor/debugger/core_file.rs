@@ -8,16 +8,15 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use zerocopy::IntoBytes;
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 use super::breakpoints::open_memory;
 use super::moment::root_and_program;
 use crate::arch::register_file::RegisterFile;
-use crate::arch::{ELF_MACHINE, PAGE_SIZE, PrStatus};
+use crate::arch::{ELF_MACHINE, GENERAL_REGISTERS, page_size};
 use crate::supervisor::program_name;
 use crate::supervisor::snapshot::MapsLine;
 
-const PAGE: u64 = PAGE_SIZE as u64;
 const CHUNK: usize = 1 << 16;
 
 /// The sizes of the file's header, and of a segment's.
@@ -33,6 +32,19 @@ const PROCESS_INFORMATION: u32 = 3;
 const AUXILIARY_VECTOR: u32 = 6;
 const MAPPED_FILES: u32 = 0x4649_4c45;
 
+/// `struct elf_prstatus`, the note about a thread in a core file.
+#[derive(FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+struct PrStatus {
+    _signal_information: [u32; 3],
+    signal: u16,
+    _signal_sets: [u16; 9],
+    thread: i32,
+    _ids_and_times: [u32; 19],
+    registers: [u64; GENERAL_REGISTERS],
+    _has_float_registers: u64,
+}
+
 /// Returns the mappings of a process, each with the number of its bytes that the core file has.
 fn mappings(smaps: &str) -> Vec<(MapsLine<'_>, u64)> {
     let mut mappings: Vec<(MapsLine<'_>, u64)> = Vec::new();
@@ -44,7 +56,7 @@ fn mappings(smaps: &str) -> Vec<(MapsLine<'_>, u64)> {
                 "[vdso]" => length,
                 _ if mapping.access.ends_with('s') => length,
                 // The first page of a library identifies its build.
-                name if name.starts_with('/') && mapping.offset == 0 => PAGE,
+                name if name.starts_with('/') && mapping.offset == 0 => page_size(),
                 _ => 0,
             };
             mappings.push((mapping, stored));
@@ -83,7 +95,7 @@ fn notes(
             signal: signal as u16,
             thread: *thread,
             registers: registers.general(),
-            ..PrStatus::default()
+            ..PrStatus::new_zeroed()
         };
         add_note(&mut notes, PROCESS_STATUS, status.as_bytes());
         add_note(&mut notes, FLOAT_REGISTERS, &registers.float_bytes());
@@ -106,12 +118,12 @@ fn notes(
 
     let root = root_and_program(threads[0]).0;
     let root = root.to_str().unwrap_or_default().trim_end_matches('/');
-    let (mut words, mut names) = (vec![0, PAGE], String::new());
+    let (mut words, mut names) = (vec![0, page_size()], String::new());
     for (file, _) in mappings {
         // Shared memory has a name too, but no file that a debugger could open.
         if file.name.starts_with('/') && !file.access.ends_with('s') {
             words[0] += 1;
-            words.extend([file.range.start, file.range.end, file.offset / PAGE]);
+            words.extend([file.range.start, file.range.end, file.offset / page_size()]);
             names += file.name.strip_prefix(root).unwrap_or(file.name);
             names.push('\0');
         }
@@ -152,7 +164,7 @@ pub(super) fn write(path: &Path, process: i32, threads: &[i32], signal: i32) -> 
     let notes_at = u64::from(HEADER) + u64::from(SEGMENT_HEADER) * u64::from(segments);
     let length = notes.len() as u64;
     let mut words = vec![NOTE_SEGMENT, notes_at, 0, 0, length, 0, 4];
-    let mut offset = (notes_at + length).next_multiple_of(PAGE);
+    let mut offset = (notes_at + length).next_multiple_of(page_size());
     let (mut chunk, zeros) = (vec![0; CHUNK], vec![0; CHUNK]);
     for (mapping, stored) in &mappings {
         let (start, size) = (mapping.range.start, mapping.range.end - mapping.range.start);
@@ -165,7 +177,7 @@ pub(super) fn write(path: &Path, process: i32, threads: &[i32], signal: i32) -> 
             0,
             *stored,
             size,
-            PAGE,
+            page_size(),
         ]);
 
         for at in (0..*stored).step_by(CHUNK) {

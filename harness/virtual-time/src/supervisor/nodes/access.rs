@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use nix::libc;
 
 use crate::FOLDER;
+use crate::arch::SYS_RENAMEAT;
 use crate::calls::{Buffers, Call, aio, resolve_path};
 use crate::nodes::SyncScope;
 use crate::supervisor::Supervisor;
@@ -236,7 +237,7 @@ fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
         (libc::SYS_unlinkat, [folder, path, ..]) => {
             (at(folder, path)?, names("removing", None, true))
         }
-        (libc::SYS_renameat | libc::SYS_renameat2, [old_folder, old_path, folder, path, ..]) => (
+        (SYS_RENAMEAT | libc::SYS_renameat2, [old_folder, old_path, folder, path, ..]) => (
             at(folder, path)?,
             names("renaming to", at(old_folder, old_path), true),
         ),

@@ -11,7 +11,6 @@
 use nix::libc;
 
 use super::MICROSECOND;
-use crate::World;
 use crate::abi::signal_bit;
 use crate::arch::debug_registers::{self, SLOTS};
 use crate::arch::{Registers, decode};
@@ -21,6 +20,7 @@ use crate::memory;
 use crate::nodes::Timing;
 use crate::supervisor::log::log;
 use crate::supervisor::{Supervisor, system};
+use crate::{Gap, World};
 
 /// The number of words on each side of the stack pointer in which return addresses are looked for.
 const STACK_WORDS: usize = 128;
@@ -84,6 +84,9 @@ impl Supervisor {
             .any(|(other, thread)| *other != id && is_here(&thread.process));
         if is_blocked || !has_peer_thread {
             return;
+        }
+        if self.lacks_breakpoints {
+            self.gaps.insert(Gap::Preemption);
         }
 
         let addresses = self.draw_addresses(id, key).unwrap_or_default();

@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use nix::libc;
 
 use super::Nodes;
+use crate::arch::SYS_RENAMEAT;
 use crate::calls::Call;
 use crate::hosts::Host;
 use crate::memory;
@@ -101,7 +102,7 @@ const FILE_CALLS: [i64; 24] = [
     libc::SYS_linkat,
     libc::SYS_symlinkat,
     libc::SYS_unlinkat,
-    libc::SYS_renameat,
+    SYS_RENAMEAT,
     libc::SYS_renameat2,
     libc::SYS_setxattr,
     libc::SYS_lsetxattr,

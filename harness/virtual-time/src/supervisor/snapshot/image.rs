@@ -11,10 +11,10 @@ use syscalls::Sysno;
 
 use super::files::{Descriptor, Files, Opened, restore_descriptors};
 use super::mappings::Memory;
-use super::{LAST_ID, linux, unsupported};
-use crate::arch::{NO_CALL, Registers, debug_registers};
+use super::{LAST_ID, unsupported};
+use crate::arch::{EXTENDED_REGISTERS, NO_CALL, Registers, debug_registers};
 use crate::memory::Ptr;
-use crate::supervisor::batch::{Batch, finish_call};
+use crate::supervisor::batch::{Batch, finish_call, reenter_call};
 use crate::supervisor::start;
 use crate::supervisor::system::{self, SignalInformation};
 
@@ -64,7 +64,7 @@ struct Running {
 struct ThreadImage {
     id: i32,
     registers: Registers,
-    extended: Vec<u8>,
+    extended: Vec<Vec<u8>>,
     breakpoints: Vec<u64>,
     mask: u64,
     signals: Vec<SignalInformation>,
@@ -77,12 +77,22 @@ fn option(option: i32) -> u64 {
     option as u64
 }
 
+fn register_set(thread: i32, set: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; 16 << 10];
+    let length = system::read_register_set(thread, set, &mut bytes)?;
+    bytes.truncate(length);
+    Ok(bytes)
+}
+
 impl ThreadImage {
     fn save(id: i32) -> io::Result<Self> {
         let mut image = Self {
             id,
             registers: Registers::read(id)?,
-            extended: linux::extended_registers(id)?,
+            extended: EXTENDED_REGISTERS
+                .iter()
+                .map(|set| register_set(id, *set))
+                .collect::<io::Result<_>>()?,
             breakpoints: debug_registers::save(id)?,
             mask: system::signal_mask(id)?,
             signals: system::queued_signals(id, false)?,
@@ -98,6 +108,7 @@ impl ThreadImage {
         batch.call(Sysno::prctl, &[option(libc::PR_GET_PDEATHSIG), at + 48]);
         batch.call(Sysno::prctl, &[option(libc::PR_GET_NAME), at + 56]);
         batch.run(id)?;
+        image.registers.complete(id)?;
         image.words = Ptr::<u64>::new(id, at).read_array(9)?;
         Ok(image)
     }
@@ -123,12 +134,14 @@ impl ThreadImage {
         batch.run(id)?;
 
         // The thread is stopped before a call, which these registers turn into its own.
-        self.registers.write(id)?;
+        reenter_call(id, &self.registers)?;
         if self.registers.call_number() == NO_CALL {
             finish_call(id)?;
         }
         debug_registers::restore(id, &self.breakpoints)?;
-        linux::set_extended_registers(id, &self.extended)?;
+        for (set, bytes) in EXTENDED_REGISTERS.iter().zip(&self.extended) {
+            system::write_register_set(id, *set, bytes)?;
+        }
         system::set_signal_mask(id, self.mask)
     }
 }

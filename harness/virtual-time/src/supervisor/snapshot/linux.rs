@@ -9,44 +9,7 @@ use nix::libc;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::arch::EXTENDED_REGISTERS;
 use crate::supervisor::system::{self, Until, checked};
-
-pub(super) fn extended_registers(thread: i32) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0_u8; 16 << 10];
-    let mut room = libc::iovec {
-        iov_base: bytes.as_mut_ptr().cast(),
-        iov_len: bytes.len(),
-    };
-    // SAFETY: the call writes at most as many bytes as the vector has, and then their number.
-    checked(unsafe {
-        libc::ptrace(
-            libc::PTRACE_GETREGSET,
-            thread,
-            EXTENDED_REGISTERS,
-            &raw mut room,
-        )
-    })?;
-    bytes.truncate(room.iov_len);
-    Ok(bytes)
-}
-
-pub(super) fn set_extended_registers(thread: i32, bytes: &[u8]) -> io::Result<()> {
-    let mut room = libc::iovec {
-        iov_base: bytes.as_ptr().cast_mut().cast(),
-        iov_len: bytes.len(),
-    };
-    // SAFETY: the call only reads the bytes.
-    checked(unsafe {
-        libc::ptrace(
-            libc::PTRACE_SETREGSET,
-            thread,
-            EXTENDED_REGISTERS,
-            &raw mut room,
-        )
-    })
-    .map(drop)
-}
 
 /// Returns whether two descriptors, each with its process, share their offset and their locks.
 pub(super) fn is_same_description(one: (i32, i32), other: (i32, i32)) -> io::Result<bool> {

@@ -12,14 +12,10 @@ use syscalls::Sysno;
 use super::files::{DELETED, Files, Opened, Source, Unnamed};
 use super::tree::Pieces;
 use super::{linux, unsupported};
-use crate::arch::{PAGE_SIZE, injected};
+use crate::arch::{injected, page_size};
 use crate::memory;
 use crate::supervisor::batch::Batch;
 
-const PAGE: u64 = PAGE_SIZE as u64;
-/// The end of the addresses that programs use.
-const END: u64 = 0x7fff_ffff_f000;
-const HUGE_PAGE: u64 = 2 << 20;
 /// The most bytes that are read at once.
 const CHUNK: u64 = 4 << 20;
 
@@ -92,18 +88,24 @@ impl<'a> Line<'a> {
     }
 }
 
+/// Returns the memory that one page of a page table covers.
+fn huge_page_size() -> u64 {
+    page_size() * page_size() / 8
+}
+
 /// Reads a range of memory. Leaves out the pages of zeros, unless the caller `wants_zeros`.
 fn read_pages(memory: &File, range: Range<u64>, wants_zeros: bool, pages: &mut Pieces) {
+    let zeros = vec![0; page_size() as usize];
     for start in range.clone().step_by(CHUNK as usize) {
         let mut bytes = vec![0; (range.end - start).min(CHUNK) as usize];
         // This ends early at the end of a mapped file.
         let length = memory.read_at(&mut bytes, start).unwrap_or(0);
         for (page, at) in bytes[..length]
-            .chunks(PAGE as usize)
-            .zip((start..).step_by(PAGE as usize))
+            .chunks(zeros.len())
+            .zip((start..).step_by(zeros.len()))
         {
             match pages.last_mut() {
-                _ if !wants_zeros && page == [0; PAGE as usize] => {}
+                _ if !wants_zeros && page == zeros => {}
                 Some((start, bytes)) if *start + bytes.len() as u64 == at => {
                     bytes.extend_from_slice(page)
                 }
@@ -115,20 +117,21 @@ fn read_pages(memory: &File, range: Range<u64>, wants_zeros: bool, pages: &mut P
 
 /// Returns the ranges of the pages that a process has written in a private mapping.
 fn written(pagemap: &File, range: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
-    let mut entries = vec![0; ((range.end - range.start) / PAGE * 8) as usize];
-    pagemap.read_exact_at(&mut entries, range.start / PAGE * 8)?;
+    let page = page_size();
+    let mut entries = vec![0; ((range.end - range.start) / page * 8) as usize];
+    pagemap.read_exact_at(&mut entries, range.start / page * 8)?;
     let mut ranges: Vec<Range<u64>> = Vec::new();
     for (entry, at) in entries
         .as_chunks()
         .0
         .iter()
-        .zip(range.clone().step_by(PAGE as usize))
+        .zip(range.clone().step_by(page as usize))
     {
         let entry = u64::from_ne_bytes(*entry);
         match ranges.last_mut() {
             _ if entry & IS_THERE == 0 || entry & IS_OF_FILE != 0 => {}
-            Some(last) if last.end == at => last.end += PAGE,
-            _ => ranges.push(at..at + PAGE),
+            Some(last) if last.end == at => last.end += page,
+            _ => ranges.push(at..at + page),
         }
     }
     Ok(ranges)
@@ -189,12 +192,19 @@ impl Memory {
         if !kept.map(|line| line.range).eq(self.kept.iter().cloned()) {
             return unsupported(format!("the vDSO of process {process} has moved"));
         }
+
+        // The stack is at the end of the addresses that a program can use.
+        let replaced = maps
+            .lines()
+            .filter_map(Line::parse)
+            .filter(|line| !line.is_kept());
+        let end = replaced.map(|line| line.range.end).max().unwrap_or(0);
         let mut start = 0;
         for kept in self
             .kept
             .iter()
-            .filter(|kept| kept.start < END)
-            .chain([&(END..END)])
+            .filter(|kept| kept.start < end)
+            .chain([&(end..end)])
         {
             if start < kept.start {
                 batch.call(Sysno::munmap, &[start, kept.start - start]);
@@ -257,7 +267,7 @@ impl Memory {
             for at in &dense {
                 before.call(
                     Sysno::madvise,
-                    &[*at, HUGE_PAGE, libc::MADV_HUGEPAGE as u64],
+                    &[*at, huge_page_size(), libc::MADV_HUGEPAGE as u64],
                 );
             }
             if !dense.is_empty() {
@@ -281,7 +291,8 @@ impl Memory {
             .open(format!("/proc/{process}/mem"))?;
         for mapping in &self.mappings {
             for (at, bytes) in &mapping.pages {
-                if mapping.protection & libc::PROT_WRITE != 0 {
+                // Only a write through the file updates the instruction cache of arm64.
+                if mapping.protection & (libc::PROT_WRITE | libc::PROT_EXEC) == libc::PROT_WRITE {
                     memory::write(process, *at, bytes)?;
                 } else {
                     forced.write_all_at(bytes, *at)?;
@@ -298,14 +309,17 @@ impl Mapping {
         if !matches!(self.backing, Backing::Anonymous) {
             return Vec::new();
         }
+
+        let page = page_size();
+        let huge = huge_page_size();
         let mut used = BTreeMap::new();
         for (start, bytes) in &self.pages {
-            for at in (*start..start + bytes.len() as u64).step_by(PAGE_SIZE) {
-                *used.entry(at - at % HUGE_PAGE).or_insert(0) += PAGE;
+            for at in (*start..start + bytes.len() as u64).step_by(page as usize) {
+                *used.entry(at - at % huge).or_insert(0) += page;
             }
         }
         used.retain(|at, bytes| {
-            2 * *bytes >= HUGE_PAGE && self.range.start <= *at && at + HUGE_PAGE <= self.range.end
+            2 * *bytes >= huge && self.range.start <= *at && at + huge <= self.range.end
         });
         used.into_keys().collect()
     }

@@ -7,11 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use iced_x86::{FlowControl, Mnemonic, OpKind};
 use nix::errno::Errno;
 
 use super::Registers;
-use super::step::{Step, value};
+use super::step::{Step, number};
 use crate::memory;
 
 /// The rounds that are left to a loop with a limit.
@@ -38,13 +37,6 @@ pub(crate) struct CountingLoop {
     left: Option<u64>,
 }
 
-fn number(bytes: &[u8]) -> u64 {
-    bytes
-        .iter()
-        .rev()
-        .fold(0, |all, byte| all << 8 | u64::from(*byte))
-}
-
 /// Subtracts two integers of `width` bytes.
 fn difference(one: u64, other: u64, width: usize) -> i64 {
     let unused = 64 - 8 * width;
@@ -57,42 +49,11 @@ impl Step {
         self.inputs == other.inputs
             && pairs.all(|(one, other)| !one.reads || one.before == other.before)
     }
-
-    /// Returns the bytes of its result, if that is a linear function of its inputs.
-    fn linear_width(&self) -> Option<usize> {
-        use Mnemonic::{Add, Cmp, Dec, Inc, Lea, Mov, Sub, Test, Xadd};
-
-        let it = &self.instruction;
-        let is_linear = match it.mnemonic() {
-            Test => it.op0_kind() == OpKind::Register && it.op0_register() == it.op1_register(),
-            other => matches!(other, Add | Cmp | Dec | Inc | Lea | Mov | Sub | Xadd),
-        };
-        let width = match it.op0_kind() {
-            OpKind::Register => it.op0_register().size(),
-            _ => it.memory_size().size(),
-        };
-        (is_linear && [4, 8].contains(&width)).then_some(width)
-    }
-
-    /// Returns two numbers whose order decides the flags.
-    fn compared(&self) -> Option<[u64; 2]> {
-        let operand = |index| match self.instruction.op_kind(index) {
-            OpKind::Register => value(self.registers, self.instruction.op_register(index)),
-            OpKind::Memory => Some(number(&self.accesses.first()?.before)),
-            _ => self.instruction.try_immediate(index).ok(),
-        };
-        let second = match self.instruction.mnemonic() {
-            Mnemonic::Cmp | Mnemonic::Sub => operand(1)?,
-            Mnemonic::Add | Mnemonic::Xadd => operand(1)?.wrapping_neg(),
-            _ => 0,
-        };
-        Some([operand(0)?, second])
-    }
 }
 
 /// Returns the rounds until a comparison changes, if its limit is high and still far away.
 fn rounds_left(earlier: &Step, later: &Step, width: usize) -> Option<u64> {
-    let (earlier, later) = (earlier.compared()?, later.compared()?);
+    let (earlier, later) = (earlier.compared?, later.compared?);
     let [before, gap] =
         [earlier, later].map(|[one, other]| difference(one, other, width).unsigned_abs());
     let speed = before.checked_sub(gap).filter(|speed| *speed > 0)?;
@@ -108,29 +69,32 @@ impl CountingLoop {
     pub(crate) fn of(rounds: [&[Step]; 3]) -> Option<Self> {
         let [_, earlier, later] = rounds;
         let varies = |index: usize| !earlier[index].has_same_inputs(&later[index]);
-        let width = later[(0..later.len()).find(|index| varies(*index))?].linear_width()?;
+        let width = later[(0..later.len()).find(|index| varies(*index))?].linear_width?;
         let mut found = Self {
             counters: BTreeMap::new(),
             width,
             left: None,
         };
 
-        let sets_flags = |step: &Step| step.instruction.rflags_modified() != 0;
-        let (mut flags, mut polls) = (later.iter().rposition(sets_flags)?, false);
+        let mut flags = later.iter().rposition(|step| step.sets_flags);
+        let mut polls = false;
         for (index, step) in later.iter().enumerate() {
-            let is_branch = step.instruction.flow_control() == FlowControl::ConditionalBranch;
-            if varies(index) && step.linear_width()? != width {
+            if varies(index) && step.linear_width? != width {
                 return None;
             }
-            if step.instruction.rflags_read() != 0 && varies(flags) {
-                let left =
-                    rounds_left(&earlier[flags], &later[flags], width).filter(|_| is_branch)?;
+            if step.reads_flags
+                && let Some(flags) = flags.filter(|it| varies(*it))
+            {
+                if !step.is_branch {
+                    return None;
+                }
+                let left = rounds_left(&earlier[flags], &later[flags], width)?;
                 found.left = Some(found.left.map_or(left, |other| other.min(left)));
             } else {
-                polls |= is_branch;
+                polls |= step.is_branch;
             }
-            if sets_flags(step) {
-                flags = index;
+            if step.sets_flags {
+                flags = Some(index);
             }
         }
 
@@ -143,7 +107,8 @@ impl CountingLoop {
     /// Fails if anything changes by other than a constant, or if the rounds use different memory.
     fn find_counters(&mut self, rounds: [&[Step]; 3]) -> Option<()> {
         let mut values = BTreeMap::new();
-        for index in 0..16 {
+        let mut registers = rounds[0][0].registers;
+        for index in 0..registers.general().len() {
             let of = |round: &[Step]| *{ round[0].registers }.general()[index];
             values.insert(Place::Register(index), (rounds.map(of), self.width));
         }

@@ -13,7 +13,8 @@ use iced_x86::{
 };
 use object::{Object, ObjectSection};
 
-use super::instructions::CPUID;
+use super::instructions::{CPUID, CPUID_TRAP, can_forbid_cpuid};
+use crate::arch::Sites;
 
 /// The leaves of `cpuid` that announce `rdrand` and `rdseed`.
 const RANDOM_LEAVES: [u64; 2] = [1, 7];
@@ -21,12 +22,12 @@ const RANDOM_LEAVES: [u64; 2] = [1, 7];
 /// The number of bytes that are decoded on each side of a `cpuid` without an unwind table.
 const WINDOW: usize = 64;
 
-#[derive(Debug, Default)]
-pub(crate) struct Sites {
-    /// The positions of the instructions in the file.
-    pub(crate) offsets: Vec<u64>,
-    /// True if code without an unwind table seems to ask for `rdrand`, and the file uses it.
-    pub(crate) may_leak: bool,
+/// The instruction that replaces them.
+pub(crate) const TRAP: &[u8] = CPUID_TRAP;
+
+/// Returns whether they must be replaced, because the processor cannot forbid them.
+pub(crate) fn need_patches() -> bool {
+    !can_forbid_cpuid()
 }
 
 pub(crate) fn find(bytes: &[u8]) -> Option<Sites> {
