@@ -97,10 +97,14 @@ pub(crate) fn like_programs<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Prepares a program that has just started. Linux has drawn random keys for it, with which it would sign the return
-/// addresses on its stack.
-pub(crate) fn restrict(thread: i32, _call: impl FnOnce(i64, [u64; 6])) {
-    // This fails if the processor has no pointer authentication.
+/// Prepares a program that has just started. `call` makes it execute a system call.
+pub(crate) fn restrict(thread: i32, call: impl FnOnce(i64, [u64; 6])) {
+    // Unlike on x86-64, every `execve` allows the counter again.
+    let forbid = [libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0, 0, 0, 0];
+    call(libc::SYS_prctl, forbid.map(|it| it as u64));
+
+    // Linux has drawn random keys, with which the program would sign the return addresses on its stack. This fails if
+    // the processor has no pointer authentication.
     let _ = write_register_set(thread, NT_ARM_PAC_ENABLED_KEYS, &[0; 8]);
 }
 
