@@ -22,8 +22,9 @@ const ROWS_MAX: usize = 255;
 /// The data to which arguments point comes after the table.
 const DATA: u64 = SCRATCH.start + 8 * (ROW * (ROWS_MAX + 1)) as u64;
 
-/// The number of a call that does not exist. It ends a table, and the thread stays stopped before it.
-const END: u64 = 1000;
+/// The call that ends a table. The thread stays stopped before it. It must be one that exists: a container's filter
+/// fails all others, and then the thread does not stop.
+const END: u64 = libc::SYS_sched_yield as u64;
 
 #[derive(Default)]
 pub(super) struct Batch {
