@@ -245,14 +245,9 @@ fn worlds_run_from_several_threads_at_once() {
 fn nothing_outside_the_world_is_written() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("file").display().to_string();
-    let output = run(
-        1,
-        &[
-            "bash",
-            "-c",
-            &format!("echo 1 > {path} && cat {path}; echo 1 > /etc/x; echo $?"),
-        ],
-    );
+    let script = format!("echo 1 > {path} && cat {path}; echo 1 > /etc/x; echo $?");
+    let world = World::new("bash").args(["-c", &script]);
+    let output = world.directory(folder.path()).run().unwrap();
     assert_eq!(text(&output.stdout), "1\n1\n", "{}", text(&output.stderr));
     assert!(!Path::new(&path).exists());
 }

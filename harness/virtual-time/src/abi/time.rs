@@ -51,6 +51,14 @@ impl Timeval {
         }
     }
 
+    /// Converts it to nanoseconds. Fails with `EINVAL` if a field is negative, or if the microseconds make a second.
+    pub(crate) fn to_time_strictly(self) -> Result<Time, Errno> {
+        if self.microseconds >= SECOND / 1000 {
+            return Err(Errno::EINVAL);
+        }
+        self.to_time()
+    }
+
     /// Converts it to nanoseconds. Fails with `EINVAL` if a field is negative.
     pub(crate) fn to_time(self) -> Result<Time, Errno> {
         if self.seconds.cast_signed() < 0 || self.microseconds.cast_signed() < 0 {

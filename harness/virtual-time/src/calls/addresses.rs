@@ -36,6 +36,9 @@ pub(super) fn new_name(
     at: Ptr,
     length: u32,
 ) -> Result<Address, Errno> {
+    if socket.domain == libc::AF_INET6 && (length as usize) < size_of::<SockaddrIn6>() {
+        return Err(Errno::EINVAL);
+    }
     let address = read(socket, at, length)?;
     let Some(Address::File { path, .. }) = address else {
         return address.ok_or(Errno::EAFNOSUPPORT);
@@ -77,6 +80,10 @@ fn read(socket: &Socket, at: Ptr, length: u32) -> Result<Option<Address>, Errno>
 
     match (family, socket.domain) {
         (libc::AF_UNSPEC, _) => Ok(None),
+        (libc::AF_INET, _) if bytes.len() < size_of::<libc::sockaddr_in>() => Err(Errno::EINVAL),
+        (libc::AF_UNIX, libc::AF_UNIX) if bytes.len() > size_of::<libc::sockaddr_un>() => {
+            Err(Errno::EINVAL)
+        }
         (libc::AF_INET, libc::AF_INET) => version_4(),
         (libc::AF_INET, libc::AF_INET6) if !socket.is_tcp() => version_4(),
         (libc::AF_INET6, libc::AF_INET6) => {
@@ -131,7 +138,8 @@ pub(super) fn write_address(bytes: &[u8], at: Ptr, length: Ptr<u32>) -> Result<(
     if at.is_null() {
         return Ok(());
     }
-    at.write_array(&bytes[..bytes.len().min(length.read()? as usize)])?;
+    let room = usize::try_from(length.read()?.cast_signed()).or(Err(Errno::EINVAL))?;
+    at.write_array(&bytes[..bytes.len().min(room)])?;
     length.write(bytes.len() as u32)
 }
 

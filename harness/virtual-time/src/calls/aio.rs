@@ -144,7 +144,13 @@ pub(super) fn io_destroy(supervisor: &mut Supervisor, call: &Call, id: u64) -> C
 }
 
 /// No request is ever in progress.
-pub(super) fn io_cancel(_: &mut Supervisor, _: &Call) -> CallResult {
+pub(super) fn io_cancel(
+    _: &mut Supervisor,
+    _: &Call,
+    _context: u64,
+    request: Ptr<Iocb>,
+) -> CallResult {
+    request.read()?;
     Err(Errno::EINVAL)
 }
 
@@ -205,6 +211,9 @@ fn submit_one(
     };
     if forbidden == Some(fcntl(&file, FcntlArg::F_GETFL)? & libc::O_ACCMODE) {
         return Err(Errno::EBADF);
+    }
+    if iocb.offset.cast_signed() < 0 {
+        return Err(Errno::EINVAL);
     }
 
     let told = request

@@ -105,10 +105,14 @@ pub(super) fn setitimer(
     new: Ptr<Itimerval>,
     old: Ptr<Itimerval>,
 ) -> CallResult {
+    let [period, delay] = new
+        .read_optional()?
+        .unwrap_or_default()
+        .map(Timeval::to_time_strictly);
+    let (period, delay) = (period?, delay?);
     let setting = match which {
         libc::ITIMER_REAL => {
-            let [period, delay] = new.read_optional()?.unwrap_or_default();
-            set_real_timer(supervisor, call, delay.to_time()?, period.to_time()?)?
+            set_real_timer(supervisor, call, delay, if delay == 0 { 0 } else { period })?
         }
         // These measure processor time, which never passes here.
         libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => [0; 2],
@@ -143,20 +147,40 @@ pub(super) fn timer_create(
     supervisor.clock_of(call, clock_id)?;
     check_can_wait_on(clock_id)?;
 
+    let last = supervisor.process_mut(call).alarms.keys().next_back();
+    let timer = last.map_or(0, |last| last + 1);
     let mut alarm = Alarm::new(libc::SIGALRM);
+    alarm.value = timer as u64;
     alarm.clock_id = clock_id;
     if let Some(event) = event.read_optional()? {
         let is_silent = event.notify == libc::SIGEV_NONE;
+        let has_target = match event.notify {
+            libc::SIGEV_THREAD_ID => supervisor
+                .threads
+                .get(&event.thread)
+                .is_some_and(|it| it.process == call.process),
+            other => matches!(other, libc::SIGEV_SIGNAL | libc::SIGEV_THREAD),
+        };
+        if !(is_silent || has_target && (1..=64).contains(&event.signal)) {
+            return Err(Errno::EINVAL);
+        }
+
         alarm.value = event.value;
         alarm.signal = if is_silent { 0 } else { event.signal };
         alarm.thread = (event.notify == libc::SIGEV_THREAD_ID).then_some(event.thread);
     }
 
-    let alarms = &mut supervisor.process_mut(call).alarms;
-    let timer = alarms.keys().next_back().map_or(0, |last| last + 1);
-    alarms.insert(timer, alarm);
     result.write(timer)?;
+    supervisor.process_mut(call).alarms.insert(timer, alarm);
     Ok(Reply::Result(0))
+}
+
+/// Returns the number of a timer, unless `timer_create` cannot have returned it.
+fn created(timer: i32) -> Result<i32, Errno> {
+    if timer == REAL_TIMER {
+        return Err(Errno::EINVAL);
+    }
+    Ok(timer)
 }
 
 pub(super) fn timer_settime(
@@ -167,9 +191,10 @@ pub(super) fn timer_settime(
     new: Ptr<Itimerspec>,
     old: Ptr<Itimerspec>,
 ) -> CallResult {
-    let clock_id = supervisor.alarm(call.process, timer)?.clock_id;
+    let clock_id = supervisor.alarm(call.process, created(timer)?)?.clock_id;
     let clock = supervisor.clock_of(call, clock_id)?;
-    let schedule = supervisor.schedule_of(clock, flags, new.read()?)?;
+    let schedule =
+        supervisor.schedule_of(clock, flags, new.read_optional()?.ok_or(Errno::EINVAL)?)?;
     let setting = supervisor.set_alarm(call.process, timer, schedule)?;
     old.write_optional(setting.map(Timespec::new))?;
     Ok(Reply::Result(0))
@@ -181,14 +206,14 @@ pub(super) fn timer_gettime(
     timer: i32,
     result: Ptr<Itimerspec>,
 ) -> CallResult {
-    let setting = supervisor.alarm_setting(call.process, timer)?;
+    let setting = supervisor.alarm_setting(call.process, created(timer)?)?;
     result.write(setting.map(Timespec::new))?;
     Ok(Reply::Result(0))
 }
 
 /// Returns the further expiries that the last delivered signal of a timer stood for.
 pub(super) fn timer_getoverrun(supervisor: &mut Supervisor, call: &Call, timer: i32) -> CallResult {
-    let alarm = supervisor.alarm(call.process, timer)?;
+    let alarm = supervisor.alarm(call.process, created(timer)?)?;
     let overruns = if system::is_alarm_queued(call.process, timer, alarm) {
         alarm.earlier_overruns
     } else {
@@ -199,6 +224,6 @@ pub(super) fn timer_getoverrun(supervisor: &mut Supervisor, call: &Call, timer: 
 
 pub(super) fn timer_delete(supervisor: &mut Supervisor, call: &Call, timer: i32) -> CallResult {
     let alarms = &mut supervisor.process_mut(call).alarms;
-    alarms.remove(&timer).ok_or(Errno::EINVAL)?;
+    alarms.remove(&created(timer)?).ok_or(Errno::EINVAL)?;
     Ok(Reply::Result(0))
 }

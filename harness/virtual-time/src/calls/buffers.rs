@@ -21,6 +21,13 @@ impl Buffers {
             return Err(Errno::EINVAL);
         }
         let parts = list.read_array(count as usize)?.into_iter();
+        if parts
+            .as_slice()
+            .iter()
+            .any(|it| it.length.cast_signed() < 0)
+        {
+            return Err(Errno::EINVAL);
+        }
         let parts = parts.flat_map(|it| Self::one(list.with_address(it.address), it.length).0);
         Ok(Self(parts.collect()))
     }
@@ -28,6 +35,9 @@ impl Buffers {
     /// Reads the buffers from a `msghdr`.
     pub(crate) fn from_message(call: &Call, header: Ptr<MsgHdr>) -> Result<Self, Errno> {
         let header = header.read()?;
+        if header.buffer_count > libc::UIO_MAXIOV as u64 {
+            return Err(Errno::EMSGSIZE);
+        }
         Self::vectored(call.pointer(header.buffers), header.buffer_count)
     }
 

@@ -75,7 +75,13 @@ impl Call {
     pub(crate) fn never_restarts(&self) -> bool {
         matches!(
             self.canonical,
-            libc::SYS_ppoll | libc::SYS_pselect6 | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2
+            libc::SYS_nanosleep
+                | libc::SYS_clock_nanosleep
+                | libc::SYS_rt_sigtimedwait
+                | libc::SYS_ppoll
+                | libc::SYS_pselect6
+                | libc::SYS_epoll_pwait
+                | libc::SYS_epoll_pwait2
         ) || legacy::POLL.contains(&self.canonical)
     }
 }

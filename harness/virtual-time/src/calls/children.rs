@@ -7,13 +7,21 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::{Pid, getpgid};
 
-use super::{Call, CallResult, Reply};
+use super::{Call, CallResult, Reply, check_flags};
 use crate::abi::{ChildSiginfo, Rusage};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Awaited, Supervisor, USER, Wait};
 
 /// The status for which `WIFCONTINUED` holds.
 const CONTINUED: i32 = 0xffff;
+
+/// The options of both `wait4` and `waitid`.
+const OPTIONS: i32 = libc::WNOHANG
+    | libc::WSTOPPED
+    | libc::WCONTINUED
+    | libc::__WNOTHREAD
+    | libc::__WCLONE
+    | libc::__WALL;
 
 /// Which children a call waits for.
 enum Which {
@@ -40,7 +48,9 @@ pub(super) fn wait4(
     options: i32,
     usage: Ptr<Rusage>,
 ) -> CallResult {
+    check_flags(options, OPTIONS)?;
     let which = match id {
+        i32::MIN => return Err(Errno::ESRCH),
         -1 => Which::Any,
         0 => Which::Group(group_of(call.process)),
         child if child > 0 => Which::One(child),
@@ -69,6 +79,11 @@ pub(super) fn waitid(
     options: i32,
     usage: Ptr<Rusage>,
 ) -> CallResult {
+    check_flags(options, OPTIONS | libc::WEXITED | libc::WNOWAIT)?;
+    if options & (libc::WEXITED | libc::WSTOPPED | libc::WCONTINUED) == 0 {
+        return Err(Errno::EINVAL);
+    }
+
     let which = match (kind, id) {
         (libc::P_PID, child) => Which::One(child),
         (libc::P_PGID, 0) => Which::Group(group_of(call.process)),

@@ -13,8 +13,8 @@ use super::addresses::{destination, encode, write_address, write_sender};
 use super::buffers::Buffers;
 use super::control::{Arrival, write_controls};
 use super::sockets::socket_of;
-use super::{Call, CallResult, Reply};
-use crate::abi::{IoVec, MMsgHdr, MsgHdr};
+use super::{Call, CallResult, Reply, check_flags};
+use crate::abi::{IoVec, MMsgHdr, MsgHdr, Timespec};
 use crate::kernel::{Kind, Message, NEVER, ObjectId, Socket, Time};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Awaited, Supervisor};
@@ -68,7 +68,14 @@ impl Supervisor {
             Kind::Signals { is_there: true, .. } => {
                 return Ok(Reply::KernelThen(After::SignalsRead));
             }
+            Kind::Signals { .. } if into.length() < size_of::<libc::signalfd_siginfo>() => {
+                return Err(Errno::EINVAL);
+            }
             Kind::Signals { .. } => return block(self),
+            // Unlike `recv`, an empty `read` leaves a datagram in the queue.
+            Kind::Datagrams(_) if into.length() == 0 && matches!(envelope, Envelope::None) => {
+                return Ok(Reply::Result(0));
+            }
             Kind::Random => {
                 let bytes = self.random(call, into.length().min(32 << 20));
                 into.scatter(0, &bytes)?;
@@ -189,8 +196,18 @@ impl Supervisor {
                 (call.pointer(header.name), header.name_length)
             }
         };
-        if !at.is_null() && length != 0 && self.kernel.datagrams(id).is_some() {
-            message.to = destination(call, self.kernel.socket(id)?, at, length)?;
+        if at.is_null() || length == 0 {
+            return Ok(message);
+        }
+
+        let socket = self.kernel.socket(id)?;
+        if self.kernel.datagrams(id).is_some() {
+            message.to = destination(call, socket, at, length)?;
+        } else if (socket.domain, socket.style) == (libc::AF_UNIX, libc::SOCK_STREAM) {
+            return Err(self
+                .kernel
+                .stream(id)
+                .map_or(Errno::EOPNOTSUPP, |_| Errno::EISCONN));
         }
         Ok(message)
     }
@@ -230,7 +247,17 @@ impl Supervisor {
             .kernel
             .pipe_end(id)
             .map_or(CHUNK, |end| self.kernel.pipe(end.pipe).capacity);
+        let is_stream = self
+            .kernel
+            .socket(id)
+            .is_ok_and(|it| it.style == libc::SOCK_STREAM);
         loop {
+            // Copying more than fits would make a long write to a slow reader quadratic.
+            let most = if is_stream {
+                self.kernel.room(id).clamp(1, most)
+            } else {
+                most
+            };
             message.bytes = from.gather(done, most)?;
             match self.send_part(call, id, &message, flags) {
                 Ok(count) => done += count,
@@ -376,6 +403,34 @@ pub(super) fn writev(
     )
 }
 
+/// Handles `preadv2` and `pwritev2`. At offset -1, they also work on pipes and sockets.
+pub(super) fn vectored_at(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    list: Ptr<IoVec>,
+    count: u64,
+    offset: i64,
+    _high_offset: u64,
+    flags: i32,
+) -> CallResult {
+    let (Some(id), -1) = (supervisor.object_of(call, descriptor), offset) else {
+        return Ok(Reply::Kernel);
+    };
+
+    let buffers = Buffers::vectored(list, count)?;
+    let flags = if flags & libc::RWF_NOWAIT == 0 {
+        0
+    } else {
+        libc::MSG_DONTWAIT
+    };
+    if call.canonical == libc::SYS_preadv2 {
+        supervisor.receive(call, id, &buffers, flags, Envelope::None)
+    } else {
+        supervisor.transmit(call, id, &buffers, flags, Envelope::None)
+    }
+}
+
 pub(super) fn recvfrom(
     supervisor: &mut Supervisor,
     call: &Call,
@@ -438,9 +493,13 @@ pub(super) fn mmsg(
     list: Ptr<MMsgHdr>,
     count: u32,
     flags: i32,
+    timeout: Ptr<Timespec>,
 ) -> CallResult {
     let id = socket_of(supervisor, call, descriptor)?;
     let receives = call.canonical == libc::SYS_recvmmsg;
+    if receives && let Some(timeout) = timeout.read_optional()? {
+        timeout.to_time()?;
+    }
     let waits = !supervisor.kernel.object(id).nonblocking
         && flags & (libc::MSG_DONTWAIT | libc::MSG_WAITFORONE) == 0;
     if receives && waits && count > 1 {
@@ -469,7 +528,14 @@ pub(super) fn getrandom(
     call: &Call,
     buffer: Ptr,
     length: usize,
+    flags: u32,
 ) -> CallResult {
+    const SOURCES: u32 = libc::GRND_RANDOM | libc::GRND_INSECURE;
+    check_flags(flags, libc::GRND_NONBLOCK | SOURCES)?;
+    if flags & SOURCES == SOURCES {
+        return Err(Errno::EINVAL);
+    }
+
     let bytes = supervisor.random(call, length.min(1 << 20));
     buffer.write_array(&bytes)?;
     Ok(Reply::Result(bytes.len() as i64))

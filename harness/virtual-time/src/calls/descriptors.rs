@@ -9,7 +9,7 @@ use std::os::fd::RawFd;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, CallResult, Reply, is_open};
+use super::{Call, CallResult, Reply, check_flags, is_open};
 use crate::kernel::{Kind, ObjectId};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Descriptor, Supervisor};
@@ -107,14 +107,15 @@ pub(super) fn close(supervisor: &mut Supervisor, call: &Call, descriptor: RawFd)
 pub(super) fn close_range(
     supervisor: &mut Supervisor,
     call: &Call,
-    first: u64,
-    last: u64,
+    first: u32,
+    last: u32,
     flags: u32,
 ) -> CallResult {
+    check_flags(flags, libc::CLOSE_RANGE_CLOEXEC | libc::CLOSE_RANGE_UNSHARE)?;
     let Some(process) = supervisor.processes.get_mut(&call.process) else {
         return Ok(Reply::Kernel);
     };
-    let is_selected = |number: &i32| (first..=last).contains(&(*number as u64));
+    let is_selected = |number: &i32| (first..=last).contains(&(*number as u32));
     if flags & libc::CLOSE_RANGE_CLOEXEC != 0 {
         let meant = process
             .descriptors
@@ -164,6 +165,7 @@ pub(super) fn dup3(
     new: RawFd,
     flags: i32,
 ) -> CallResult {
+    check_flags(flags, libc::O_CLOEXEC)?;
     if old == new {
         return Ok(Reply::Kernel);
     }
@@ -223,6 +225,7 @@ pub(super) fn fcntl(
             let flag = |is_set, flag| if is_set { flag } else { 0 };
             let flags = access
                 | flag(object.nonblocking, libc::O_NONBLOCK)
+                | flag(object.appends, libc::O_APPEND)
                 | flag(object.is_asynchronous, libc::O_ASYNC);
             Ok(Reply::Result(flags.into()))
         }
@@ -232,6 +235,7 @@ pub(super) fn fcntl(
             Err(supervisor.refuse(call, "another signal or owner for O_ASYNC", Errno::EINVAL))
         }
         libc::F_SETFL => {
+            supervisor.kernel.object(id).appends = argument & libc::O_APPEND != 0;
             supervisor.kernel.object(id).is_asynchronous = argument & libc::O_ASYNC != 0;
             supervisor.kernel.object(id).nonblocking = argument & libc::O_NONBLOCK != 0;
             Ok(Reply::Result(0))
@@ -267,6 +271,9 @@ pub(super) fn ioctl(
             Kind::FileEvents(events) => events.iter().map(Vec::len).sum(),
             &Kind::Pipe(end) => supervisor.kernel.pipe(end.pipe).bytes.len(),
             Kind::Listener { .. } => return Err(Errno::EINVAL),
+            Kind::Counter { .. } | Kind::Timer(_) | Kind::Signals { .. } => {
+                return Err(Errno::ENOTTY);
+            }
             _ => 0,
         })?,
         libc::TIOCOUTQ if is_socket => write(
@@ -304,6 +311,10 @@ pub(super) fn eventfd2(
     value: u32,
     flags: i32,
 ) -> CallResult {
+    check_flags(
+        flags,
+        libc::EFD_SEMAPHORE | libc::EFD_CLOEXEC | libc::EFD_NONBLOCK,
+    )?;
     let is_semaphore = flags & libc::EFD_SEMAPHORE != 0;
     let counter = Kind::Counter {
         value: value.into(),

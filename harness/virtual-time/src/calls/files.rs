@@ -110,6 +110,11 @@ pub(super) fn openat(
         };
     }
     match name {
+        "/dev/urandom" | "/dev/random"
+            if flags & libc::O_CREAT != 0 && flags & libc::O_EXCL != 0 =>
+        {
+            return Err(Errno::EEXIST);
+        }
         "/dev/urandom" | "/dev/random" => return supervisor.open_object(Kind::Random, flags),
         hosts::FILE => return supervisor.open_object(supervisor.hosts_file(), flags),
         _ => {}
@@ -143,6 +148,7 @@ pub(super) fn openat(
     if flags & libc::O_EXCL == 0
         && let Ok(file) = &found
         && file.file_type().is_fifo()
+        && !(flags & libc::O_NOFOLLOW != 0 && path.is_symlink())
     {
         let pipe = supervisor.kernel.pipe_of(Some((file.dev(), file.ino())));
         return supervisor.open_fifo(call, pipe, flags, true);
@@ -291,6 +297,9 @@ pub(super) fn readlinkat(
     let Some(name) = named else {
         return Ok(Reply::Kernel);
     };
+    if room as i32 <= 0 {
+        return Err(Errno::EINVAL);
+    }
     let length = name.len().min(room);
     buffer.write_array(&name.as_bytes()[..length])?;
     Ok(Reply::Result(length as i64))

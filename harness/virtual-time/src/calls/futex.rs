@@ -53,6 +53,34 @@ fn shared_word(thread: i32, address: u64) -> Option<Word> {
         })
 }
 
+fn check_arguments(
+    futex: Ptr<u32>,
+    operation: i32,
+    counts: [u64; 2],
+    bits: u32,
+) -> Result<(), Errno> {
+    let command = operation & libc::FUTEX_CMD_MASK;
+    let has_clock = matches!(
+        command,
+        libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_LOCK_PI2
+    );
+    if operation & libc::FUTEX_CLOCK_REALTIME != 0 && !has_clock {
+        return Err(Errno::ENOSYS);
+    }
+
+    let is_valid = match command {
+        libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET => bits != 0,
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+            counts.iter().all(|count| *count as i32 >= 0)
+        }
+        _ => true,
+    };
+    if !is_valid || !futex.address.is_multiple_of(4) {
+        return Err(Errno::EINVAL);
+    }
+    Ok(())
+}
+
 /// Depending on the operation, `operand` is a bit set, an expected value, or an encoded operation on `second`.
 pub(super) fn futex(
     supervisor: &mut Supervisor,
@@ -64,6 +92,8 @@ pub(super) fn futex(
     second: Ptr<u32>,
     operand: u32,
 ) -> CallResult {
+    check_arguments(futex, operation, [value, timeout_or_count], operand)?;
+
     let (timeout, count) = (call.pointer(timeout_or_count), timeout_or_count);
     let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
     let word = |Ptr { address, .. }: Ptr<u32>| {
@@ -102,19 +132,12 @@ pub(super) fn futex(
             let waiter = waiter(first, operand);
             return wait(supervisor, call, waiter, futex, value, timeout, Some(clock));
         }
-        libc::FUTEX_WAKE => supervisor.wake(&all, value),
-        libc::FUTEX_WAKE_BITSET => supervisor.wake(&waiter(first, operand), value),
-        libc::FUTEX_REQUEUE => {
-            let woken = supervisor.wake(&all, value);
-            supervisor
-                .futexes
-                .requeue(&all, count as usize, word(second));
-            woken
-        }
+        libc::FUTEX_WAKE => supervisor.wake(&all, value.max(1)),
+        libc::FUTEX_WAKE_BITSET => supervisor.wake(&waiter(first, operand), value.max(1)),
         // If all threads that wait for a condition variable were woken, they would only wait for its mutex. So one is
         // woken, and the others now wait for the mutex.
-        libc::FUTEX_CMP_REQUEUE => {
-            if futex.read()? != operand {
+        libc::FUTEX_CMP_REQUEUE | libc::FUTEX_REQUEUE => {
+            if command == libc::FUTEX_CMP_REQUEUE && futex.read()? != operand {
                 return Err(Errno::EAGAIN);
             }
             supervisor.wake(&all, value)
@@ -217,8 +240,8 @@ fn operate(word: Ptr<u32>, encoded: u32) -> Result<bool, Errno> {
     let old = word.read()?;
 
     // From the highest bit: 1 bit that says whether to shift, 3 bits of operation, 4 of comparison, 12 of operand, and
-    // 12 of limit.
-    let operand = encoded >> 12 & 0xfff;
+    // 12 of limit. The last two are signed.
+    let operand = (encoded.cast_signed() << 8 >> 20).cast_unsigned();
     let operand = if encoded >> 31 != 0 {
         1 << (operand & 31)
     } else {
@@ -234,7 +257,7 @@ fn operate(word: Ptr<u32>, encoded: u32) -> Result<bool, Errno> {
     };
     word.write(new)?;
 
-    let (old, limit) = (old as i32, (encoded & 0xfff) as i32);
+    let (old, limit) = (old as i32, encoded.cast_signed() << 20 >> 20);
     Ok(match encoded >> 24 & 15 {
         0 => old == limit,
         1 => old != limit,

@@ -14,7 +14,7 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use zerocopy::{FromBytes, IntoBytes};
 
 use super::files::resolve_path;
-use super::{Call, CallResult, Reply};
+use super::{Call, CallResult, Reply, check_flags};
 use crate::abi::InotifyEvent;
 use crate::kernel::Kind;
 use crate::memory::Ptr;
@@ -33,6 +33,7 @@ pub(crate) struct Inotify {
 }
 
 pub(super) fn inotify_init1(supervisor: &mut Supervisor, _: &Call, flags: i32) -> CallResult {
+    check_flags(flags, libc::IN_CLOEXEC | libc::IN_NONBLOCK)?;
     let inotify = Inotify {
         file: system::inotify()?.into(),
         muted: BTreeSet::new(),

@@ -2,6 +2,7 @@
 
 use std::os::fd::RawFd;
 
+use nix::errno::Errno;
 use nix::libc;
 
 use super::time::Timeout;
@@ -27,6 +28,13 @@ pub(super) fn pause(supervisor: &mut Supervisor, call: &Call) -> CallResult {
         supervisor.takes_signal(call.thread),
         NEVER,
     ))
+}
+
+pub(super) fn epoll_create(supervisor: &mut Supervisor, call: &Call, size: i32) -> CallResult {
+    if size <= 0 {
+        return Err(Errno::EINVAL);
+    }
+    poll::epoll_create1(supervisor, call, 0)
 }
 
 pub(super) fn poll(

@@ -6,9 +6,10 @@
 use std::ops::Range;
 
 use nix::errno::Errno;
+use nix::libc;
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
-use super::{Call, CallResult, Reply};
+use super::{Call, CallResult, Reply, check_flags};
 use crate::containers::Identity;
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
@@ -88,6 +89,9 @@ pub(super) fn get(
     resource: u32,
     old: Ptr<Limit>,
 ) -> CallResult {
+    if old.is_null() {
+        return Err(Errno::EFAULT);
+    }
     exchange(supervisor, call, 0, resource, call.pointer(0), old)
 }
 
@@ -97,6 +101,9 @@ pub(super) fn set(
     resource: u32,
     new: Ptr<Limit>,
 ) -> CallResult {
+    if new.is_null() {
+        return Err(Errno::EFAULT);
+    }
     exchange(supervisor, call, 0, resource, new, call.pointer(0))
 }
 
@@ -151,6 +158,28 @@ pub(super) fn lock_memory(supervisor: &mut Supervisor, call: &Call) -> CallResul
         return Ok(Reply::Result(0));
     }
     Ok(Reply::Kernel)
+}
+
+pub(super) fn mlock2(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    _address: u64,
+    _length: u64,
+    flags: u32,
+) -> CallResult {
+    check_flags(flags, libc::MLOCK_ONFAULT)?;
+    lock_memory(supervisor, call)
+}
+
+pub(super) fn mlockall(supervisor: &mut Supervisor, call: &Call, flags: i32) -> CallResult {
+    check_flags(
+        flags,
+        libc::MCL_CURRENT | libc::MCL_FUTURE | libc::MCL_ONFAULT,
+    )?;
+    if flags & !libc::MCL_ONFAULT == 0 {
+        return Err(Errno::EINVAL);
+    }
+    lock_memory(supervisor, call)
 }
 
 /// Puts the pretended limits into the text of `/proc/PID/limits`, which has a header and then a line for each resource.

@@ -148,6 +148,14 @@ impl Supervisor {
     }
 }
 
+/// Fails with `EINVAL` if a flag is not among the known ones.
+fn check_flags(flags: impl Into<i64>, known: impl Into<i64>) -> Result<(), Errno> {
+    if flags.into() & !known.into() != 0 {
+        return Err(Errno::EINVAL);
+    }
+    Ok(())
+}
+
 fn is_open(call: &Call, descriptor: RawFd) -> bool {
     fs::symlink_metadata(format!("/proc/{}/fd/{descriptor}", call.thread)).is_ok()
 }

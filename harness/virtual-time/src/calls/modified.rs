@@ -3,10 +3,10 @@
 //! Linux stamps a file with the real time, which no run would repeat. So the supervisor notes the virtual time whenever a
 //! program creates a file or writes to it, and [`stat`](super::status) reports that.
 
-use std::fs;
 use std::os::fd::RawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::{fs, io};
 
 use nix::libc;
 
@@ -49,7 +49,17 @@ impl Supervisor {
     /// Notes that a call sets the times of a file. If it has no `path`, the file is `folder` itself.
     pub(super) fn note_touched(&mut self, call: &Call, folder: i32, path: Ptr) {
         match path.read_string() {
-            Ok(path) => self.touch(call, &resolve_path(call, folder, &path)),
+            Ok(path) => {
+                let path = resolve_path(call, folder, &path);
+                let [_, _, _, flags, ..] = call.arguments;
+                if call.canonical == libc::SYS_utimensat
+                    && flags as i32 & libc::AT_SYMLINK_NOFOLLOW != 0
+                {
+                    self.note_modified(call, fs::symlink_metadata(path))
+                } else {
+                    self.touch(call, &path)
+                }
+            }
             Err(_) => self.touch_descriptor(call, folder),
         };
     }
@@ -61,9 +71,13 @@ impl Supervisor {
         )
     }
 
-    /// Notes that a file is modified now, and returns its id.
     fn touch(&mut self, call: &Call, path: &Path) -> Option<FileId> {
-        let file = fs::metadata(path).ok().map(|it| (it.dev(), it.ino()))?;
+        self.note_modified(call, fs::metadata(path))
+    }
+
+    /// Notes that a file is modified now, and returns its id.
+    fn note_modified(&mut self, call: &Call, status: io::Result<fs::Metadata>) -> Option<FileId> {
+        let file = status.ok().map(|it| (it.dev(), it.ino()))?;
         let date = self.date(call);
         self.file_status.modified.insert(file, date);
         Some(file)

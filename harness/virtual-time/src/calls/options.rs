@@ -76,6 +76,9 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
     (IPPROTO_IP, libc::IP_TTL, Between(-1, 255), 64),
     (IPPROTO_IP, libc::IP_MTU_DISCOVER, Between(0, 5), 1),
     (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT, Flag, 0),
+    (IPPROTO_IP, libc::IP_MULTICAST_TTL, Between(-1, 255), 1),
+    (IPPROTO_IP, libc::IP_MULTICAST_LOOP, Flag, 1),
+    (IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP, Flag, 1),
     (IPPROTO_IP, libc::IP_MULTICAST_ALL, Flag, 1),
     (IPPROTO_IPV6, libc::IPV6_TCLASS, Between(-1, 255), 0),
     (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS, Between(-1, 255), 64),
@@ -100,11 +103,15 @@ fn integer(
         _ => socket.is_internet(),
     };
     if !has_level {
-        return Err(if socket.domain == libc::AF_UNIX {
-            Errno::EOPNOTSUPP
-        } else {
-            Errno::ENOPROTOOPT
-        });
+        return Err(
+            if socket.domain == libc::AF_UNIX
+                || socket.domain == libc::AF_INET && call.canonical == libc::SYS_getsockopt
+            {
+                Errno::EOPNOTSUPP
+            } else {
+                Errno::ENOPROTOOPT
+            },
+        );
     }
     match INTEGERS.iter().find(|row| (row.0, row.1) == (level, name)) {
         Some((_, _, values, default)) => Ok((*values, *default)),
@@ -129,7 +136,9 @@ pub(super) fn setsockopt(
     let option = (level, name);
     let bytes = value.read_array(length.clamp(0, 16) as usize)?;
     let timeout = || {
-        let time = parse::<Timeval>(&bytes)?.to_time().or(Err(Errno::EDOM))?;
+        let time = parse::<Timeval>(&bytes)?
+            .to_time_strictly()
+            .or(Err(Errno::EDOM))?;
         Ok::<_, Errno>((time > 0).then_some(time))
     };
 
@@ -151,10 +160,14 @@ pub(super) fn setsockopt(
         }
         (IPPROTO_IPV6, libc::IPV6_V6ONLY) if socket.bound.is_some() => return Err(Errno::EINVAL),
         _ => {
-            let value = match (
-                integer(supervisor, call, id, option)?.0,
-                parse::<i32>(&bytes)?,
-            ) {
+            let (values, default) = integer(supervisor, call, id, option)?;
+            let value = match (level, &bytes[..]) {
+                (IPPROTO_IP, &[byte]) => byte.into(),
+                _ => parse::<i32>(&bytes)?,
+            };
+            let value = match (values, value) {
+                (_, 0) if option == (IPPROTO_IP, libc::IP_TTL) => return Err(Errno::EINVAL),
+                (Between(-1, _), -1) => default,
                 (Flag, value) => i32::from(value != 0),
                 (Between(least, most), value) if (least..=most).contains(&value) => value,
                 _ => return Err(Errno::EINVAL),

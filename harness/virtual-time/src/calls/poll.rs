@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::time::Timeout;
-use super::{Call, CallResult, Reply, is_open};
+use super::{Call, CallResult, Reply, check_flags, is_open};
 use crate::abi::{PollFd, SigSet, Timespec};
 use crate::arch::EpollEvent;
 use crate::kernel::{Epoll, Interest, Kind, ObjectId, Time, ready};
@@ -47,25 +47,24 @@ fn read_mask(mask: Mask) -> Result<Option<(SigSet, u64)>, Errno> {
 }
 
 impl Supervisor {
-    /// Waits for one of the objects, unless the time is up.
+    /// Waits for one of the objects, unless the time is up. Callers read the deadline and the mask first, because
+    /// Linux rejects bad ones even if something is ready.
     fn await_any(
         &mut self,
         call: &Call,
         objects: Vec<ObjectId>,
-        timeout: Timeout,
-        mask: Mask,
-    ) -> Result<Option<Reply>, Errno> {
+        (until, mask): (Time, Option<(SigSet, u64)>),
+    ) -> Option<Reply> {
         let until = match call.again {
             Some(until) => until,
-            None => self.slow_down_polling(call, self.expiry(call, timeout)?),
+            None => self.slow_down_polling(call, until),
         };
         let what = Awaited::Objects(objects);
-        let mask = read_mask(mask)?;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             thread.temporary_mask = mask;
         }
         let waits = until > self.kernel.now || mask.is_some() && self.has_signal(call.thread);
-        Ok(waits.then_some(Reply::Wait(Wait { what, until })))
+        waits.then_some(Reply::Wait(Wait { what, until }))
     }
 
     fn slow_down_polling(&mut self, call: &Call, until: Time) -> Time {
@@ -91,6 +90,7 @@ impl Supervisor {
 }
 
 pub(super) fn epoll_create1(supervisor: &mut Supervisor, _: &Call, flags: i32) -> CallResult {
+    check_flags(flags, libc::EPOLL_CLOEXEC)?;
     supervisor.open_object(Kind::Epoll(Epoll::default()), flags)
 }
 
@@ -105,6 +105,10 @@ pub(super) fn epoll_ctl(
     let set = supervisor.object_or(call, set, Errno::EINVAL)?;
     // Files that the kernel handles are always ready. They are rejected, as in Linux.
     let id = supervisor.object_or(call, descriptor, Errno::EPERM)?;
+    if id == set {
+        return Err(Errno::EINVAL);
+    }
+
     let key = (descriptor, id);
     if operation == libc::EPOLL_CTL_DEL {
         supervisor.kernel.unwatch(set, key)?;
@@ -112,6 +116,11 @@ pub(super) fn epoll_ctl(
     }
 
     let event = event.read()?;
+    let has = |flag: i32| event.events & flag.cast_unsigned() != 0;
+    if has(libc::EPOLLEXCLUSIVE) && (operation == libc::EPOLL_CTL_MOD || has(libc::EPOLLONESHOT)) {
+        return Err(Errno::EINVAL);
+    }
+
     let interest = Interest::new(event.events, event.data);
     match operation {
         libc::EPOLL_CTL_ADD => supervisor.kernel.watch(set, key, interest)?,
@@ -162,9 +171,10 @@ fn await_events(
     mask: Mask,
 ) -> CallResult {
     let set = supervisor.object_or(call, set, Errno::EINVAL)?;
-    if most <= 0 {
+    if !(1..=i32::MAX / size_of::<EpollEvent>() as i32).contains(&most) {
         return Err(Errno::EINVAL);
     }
+    let limits = (supervisor.expiry(call, timeout)?, read_mask(mask)?);
     let report = supervisor.kernel.report(set, most as usize)?;
     if !report.is_empty() {
         let readable = match &supervisor.kernel.object(set).kind {
@@ -178,7 +188,7 @@ fn await_events(
     }
 
     // Nothing is ready. The thread waits for a change of the set itself, which changes with every object in it.
-    let waits = supervisor.await_any(call, vec![set], timeout, mask)?;
+    let waits = supervisor.await_any(call, vec![set], limits);
     Ok(waits.unwrap_or(Reply::Result(0)))
 }
 
@@ -206,6 +216,7 @@ pub(super) fn poll_list(
     if count > DESCRIPTORS_MAX {
         return Err(Errno::EINVAL);
     }
+    let limits = (supervisor.expiry(call, timeout)?, read_mask(mask)?);
     let mut entries = list.read_array(count as usize)?;
     let (mut objects, mut found) = (Vec::with_capacity(entries.len()), 0);
     for entry in &mut entries {
@@ -222,7 +233,7 @@ pub(super) fn poll_list(
 
     supervisor.set_remainder(call, timeout);
     if found == 0 {
-        if let Some(wait) = supervisor.await_any(call, objects, timeout, mask)? {
+        if let Some(wait) = supervisor.await_any(call, objects, limits) {
             return Ok(wait);
         }
     } else {
@@ -263,6 +274,7 @@ pub(super) fn poll_sets(
     let count = u64::try_from(count)
         .or(Err(Errno::EINVAL))?
         .min(DESCRIPTORS_MAX);
+    let limits = (supervisor.expiry(call, timeout)?, read_mask(mask)?);
     let length = (count as usize).div_ceil(64) * 8;
     let wanted = [
         (reading, ready::READ | ready::HANG_UP | ready::ERROR),
@@ -290,7 +302,7 @@ pub(super) fn poll_sets(
 
     supervisor.set_remainder(call, timeout);
     if found == 0 {
-        if let Some(wait) = supervisor.await_any(call, objects, timeout, mask)? {
+        if let Some(wait) = supervisor.await_any(call, objects, limits) {
             return Ok(wait);
         }
     } else {

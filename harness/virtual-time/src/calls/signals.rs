@@ -21,7 +21,7 @@ fn targets(supervisor: &Supervisor, call: &Call, target: i32) -> Vec<i32> {
         -1 => process != call.process,
         0 => group(process) == group(call.process),
         target if target > 0 => process == target,
-        _ => group(process) == -target,
+        _ => group(process) == target.wrapping_neg(),
     };
     let living = supervisor
         .processes
@@ -93,7 +93,7 @@ pub(super) fn prctl(
 ) -> CallResult {
     let process = supervisor.process_mut(call);
     match (option, value) {
-        (libc::PR_SET_PDEATHSIG, _) => process.parent_death_signal = value,
+        (libc::PR_SET_PDEATHSIG, 0..=64) => process.parent_death_signal = value,
         // Linux would hide the descriptors of an undumpable process from the supervisor, and so its writes.
         (libc::PR_SET_DUMPABLE, 0 | 1) => {
             process.is_undumpable = value == 0;
@@ -119,12 +119,24 @@ pub(super) fn rt_sigaction(
     Ok(Reply::Kernel)
 }
 
-pub(super) fn tkill(supervisor: &mut Supervisor, _: &Call, thread: i32, signal: i32) -> CallResult {
+pub(super) fn tkill(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    thread: i32,
+    signal: i32,
+) -> CallResult {
     if signal == libc::SIGSTOP
         && let Some(target) = supervisor.threads.get(&thread)
     {
         supervisor.force(target.process, signal);
         return Ok(Reply::Yield);
+    }
+    if is_forced(signal)
+        && let Some(target) = supervisor.threads.get(&thread)
+        && target.process != call.process
+    {
+        supervisor.force(target.process, signal);
+        return Ok(Reply::Result(0));
     }
     Ok(Reply::KernelThen(After::SignalledThread(thread)))
 }
@@ -132,10 +144,17 @@ pub(super) fn tkill(supervisor: &mut Supervisor, _: &Call, thread: i32, signal: 
 pub(super) fn tgkill(
     supervisor: &mut Supervisor,
     call: &Call,
-    _process: i32,
+    process: i32,
     thread: i32,
     signal: i32,
 ) -> CallResult {
+    if supervisor
+        .threads
+        .get(&thread)
+        .is_some_and(|it| it.process != process)
+    {
+        return Ok(Reply::Kernel);
+    }
     tkill(supervisor, call, thread, signal)
 }
 
@@ -148,12 +167,20 @@ pub(super) fn await_signal(is_there: bool, until: u64) -> Reply {
     Reply::Wait(Wait { what, until })
 }
 
+fn read_set(set: Ptr<SigSet>, size: usize) -> Result<SigSet, Errno> {
+    if size != size_of::<SigSet>() {
+        return Err(Errno::EINVAL);
+    }
+    set.read()
+}
+
 pub(super) fn rt_sigsuspend(
     supervisor: &mut Supervisor,
     call: &Call,
     set: Ptr<SigSet>,
+    size: usize,
 ) -> CallResult {
-    let blocked = set.read()?;
+    let blocked = read_set(set, size)?;
     Ok(await_signal(
         supervisor.pending_signals(call.thread) & !blocked != 0,
         NEVER,
@@ -166,8 +193,9 @@ pub(super) fn rt_sigtimedwait(
     set: Ptr<SigSet>,
     _information: Ptr,
     timeout: Ptr<Timespec>,
+    size: usize,
 ) -> CallResult {
-    let wanted = set.read()?;
+    let wanted = read_set(set, size)?;
     let until = supervisor.expiry(call, Timeout::Timespec(timeout))?;
     let is_there = supervisor.pending_signals(call.thread) & wanted != 0;
     if !is_there && supervisor.kernel.now >= until {
@@ -185,11 +213,14 @@ pub(super) fn signalfd4(
     call: &Call,
     descriptor: RawFd,
     set: Ptr<SigSet>,
-    size: u64,
+    size: usize,
     flags: i32,
 ) -> CallResult {
-    let wanted = set.read()?;
+    let wanted = read_set(set, size)?;
     if let Some(id) = supervisor.object_of(call, descriptor) {
+        if !matches!(supervisor.kernel.object(id).kind, Kind::Signals { .. }) {
+            return Err(Errno::EINVAL);
+        }
         supervisor.kernel.object(id).kind = Kind::Signals {
             wanted,
             is_there: false,
@@ -205,7 +236,12 @@ pub(super) fn signalfd4(
     // The kernel's own descriptor must never wait, because no other thread could run then. Threads wait for it here
     // instead.
     let never_waits = flags | libc::O_NONBLOCK;
-    let arguments = [descriptor as u64, set.address, size, never_waits as u64];
+    let arguments = [
+        descriptor as u64,
+        set.address,
+        size as u64,
+        never_waits as u64,
+    ];
     let then = After::Descriptor {
         object,
         closes_on_exec: flags & libc::O_CLOEXEC != 0,

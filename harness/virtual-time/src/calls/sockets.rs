@@ -6,13 +6,14 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::addresses::{destination, encode, new_name, write_address};
-use super::{Call, CallResult, Reply};
+use super::{Call, CallResult, Reply, check_flags};
 use crate::abi::SockaddrNl;
 use crate::kernel::{Link, ObjectId, Socket};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
 const TYPE_OF_SOCKET: i32 = 0xf;
+const TYPE_MAX: i32 = 10;
 
 /// Returns the socket that the arguments of `socket` or `socketpair` describe.
 fn new_socket(
@@ -27,7 +28,8 @@ fn new_socket(
     };
 
     let style = flags & TYPE_OF_SOCKET;
-    if flags & !(TYPE_OF_SOCKET | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) != 0 {
+    if flags & !(TYPE_OF_SOCKET | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) != 0 || style > TYPE_MAX
+    {
         return Err(Errno::EINVAL);
     }
     let error = match (domain, style, protocol) {
@@ -145,10 +147,14 @@ pub(super) fn connect(
                 return supervisor.wait_for_object(call, listener, timeout);
             }
             Err(Errno::EALREADY) if waits => {}
+            Err(Errno::EISCONN) if supervisor.kernel.socket(id)?.is_connecting => {}
             begun => begun?,
         }
     }
-    match supervisor.kernel.stream(id).map(|stream| stream.link) {
+
+    let link = supervisor.kernel.stream(id).map(|stream| stream.link);
+    supervisor.kernel.socket_mut(id)?.is_connecting = link == Some(Link::Connecting);
+    match link {
         Some(Link::Connecting) if !waits => Err(Errno::EINPROGRESS),
         Some(Link::Connecting) => supervisor
             .wait_for_object(call, id, timeout)
@@ -176,6 +182,7 @@ pub(super) fn accept4(
     length: Ptr<u32>,
     flags: i32,
 ) -> CallResult {
+    check_flags(flags, libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK)?;
     let id = socket_of(supervisor, call, descriptor)?;
     let accepted = match supervisor.kernel.accept(id) {
         Err(Errno::EAGAIN) => {
@@ -185,7 +192,8 @@ pub(super) fn accept4(
     };
     if let Some(stream) = supervisor.kernel.stream(accepted) {
         let other = encode(&stream.other, supervisor.kernel.socket(id)?.domain);
-        write_address(&other, address, length)?;
+        write_address(&other, address, length)
+            .inspect_err(|_| supervisor.kernel.release(accepted))?;
     }
     Ok(supervisor.open_as(accepted, flags))
 }
@@ -218,6 +226,9 @@ pub(super) fn getsockname(
         &supervisor.kernel.own_address(id)?,
         supervisor.kernel.socket(id)?.domain,
     );
+    if address.is_null() && length.read()? > 0 {
+        return Err(Errno::EFAULT);
+    }
     write_address(&own, address, length)?;
     Ok(Reply::Result(0))
 }

@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, CallResult, Reply, errno};
+use super::{Call, CallResult, Reply, check_flags, errno};
 use crate::kernel::{Kind, ObjectId};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
@@ -96,7 +96,17 @@ fn transfer(
     if objects == [None; 2] {
         return Ok(Reply::Kernel);
     }
-    let pipes = objects.map(|id| id.is_some_and(|id| supervisor.kernel.pipe_end(id).is_some()));
+
+    check_flags(
+        flags,
+        libc::SPLICE_F_MOVE | libc::SPLICE_F_NONBLOCK | libc::SPLICE_F_MORE | libc::SPLICE_F_GIFT,
+    )?;
+    let pipes = objects.map(|id| Some(supervisor.kernel.pipe_end(id?)?.pipe));
+    if pipes[0].is_some() && pipes[0] == pipes[1] {
+        return Err(Errno::EINVAL);
+    }
+
+    let pipes = pipes.map(|pipe| pipe.is_some());
     let is_allowed = match call.canonical {
         libc::SYS_sendfile => objects[0].is_none() || pipes == [false, true],
         libc::SYS_splice => pipes.contains(&true),

@@ -104,8 +104,11 @@ pub(super) fn fallocate(
         return Ok(Reply::Kernel);
     }
 
-    let size = match std::fs::metadata(format!("/proc/{}/fd/{descriptor}", call.thread)) {
-        Ok(file) if file.is_file() => file.len().max(end),
+    // The mode of this link is that of the descriptor.
+    let link = format!("/proc/{}/fd/{descriptor}", call.thread);
+    let is_writable = std::fs::symlink_metadata(&link).is_ok_and(|it| !it.permissions().readonly());
+    let size = match std::fs::metadata(link) {
+        Ok(file) if file.is_file() && is_writable => file.len().max(end),
         _ => return Ok(Reply::Kernel),
     };
     Ok(Reply::instead(

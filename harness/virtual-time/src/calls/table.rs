@@ -3,7 +3,7 @@
 //! A call that has no row fails with `ENOSYS`, and is [recorded](super::refusals). There are three ways to add one. The
 //! kernel may make the call ([`Row::Kernel`]), but only if the call never waits for another process and has the same
 //! result in each run. If programs can do without the call, it fails ([`Row::Without`]). Otherwise, a function answers
-//! it.
+//! it. Each row needs a case in `tests/conformance`.
 
 use nix::errno::Errno;
 use syscalls::Sysno;
@@ -174,9 +174,9 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::madvise, Kernel),
     (Sysno::mincore, Kernel),
     (Sysno::mlock, answer!(limits::lock_memory)),
-    (Sysno::mlock2, answer!(limits::lock_memory)),
+    (Sysno::mlock2, answer!(limits::mlock2)),
     (Sysno::munlock, Kernel),
-    (Sysno::mlockall, answer!(limits::lock_memory)),
+    (Sysno::mlockall, answer!(limits::mlockall)),
     (Sysno::munlockall, Kernel),
     (Sysno::msync, answer!(files::change)),
     (Sysno::memfd_create, Kernel),
@@ -217,10 +217,10 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::copy_file_range, answer!(files::change)),
     (Sysno::pread64, Kernel),
     (Sysno::preadv, Kernel),
-    (Sysno::preadv2, Kernel),
+    (Sysno::preadv2, answer!(data::vectored_at)),
     (Sysno::pwrite64, answer!(files::change)),
     (Sysno::pwritev, answer!(files::change)),
-    (Sysno::pwritev2, answer!(files::change)),
+    (Sysno::pwritev2, answer!(data::vectored_at)),
     (Sysno::lseek, Kernel),
     (Sysno::io_setup, answer!(aio::io_setup)),
     (Sysno::io_destroy, answer!(aio::io_destroy)),
@@ -331,6 +331,7 @@ const LEGACY_ROWS: &[(Sysno, Row)] = &[
     (Sysno::select, answer!(super::legacy::select)),
     (Sysno::utime, answer!(super::legacy::utime)),
     (Sysno::futimesat, answer!(super::legacy::futimesat)),
+    (Sysno::epoll_create, answer!(super::legacy::epoll_create)),
     (Sysno::fork, Kernel),
     (Sysno::vfork, Kernel),
     (Sysno::getpgrp, Kernel),

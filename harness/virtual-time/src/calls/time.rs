@@ -37,6 +37,11 @@ pub(super) fn check_can_wait_on(clock_id: i32) -> Result<(), Errno> {
 }
 
 impl Supervisor {
+    /// Returns whether an id is that of a thread or process, or 0 for the caller.
+    fn is_known(&self, id: i32) -> bool {
+        id == 0 || self.threads.contains_key(&id) || self.processes.contains_key(&id)
+    }
+
     /// Returns the clock that the caller means by an ID.
     pub(super) fn clock_of(&self, call: &Call, clock_id: i32) -> Result<Clock, Errno> {
         match clock_id {
@@ -50,7 +55,7 @@ impl Supervisor {
             | libc::CLOCK_BOOTTIME
             | libc::CLOCK_BOOTTIME_ALARM => Ok(Clock::Uptime(self.host_of(call))),
             // A negative ID names a process or thread, or else a device, of which there are none.
-            ..0 if clock_id & 3 == 3 => Err(Errno::EINVAL),
+            ..0 if clock_id & 3 == 3 || !self.is_known(!(clock_id >> 3)) => Err(Errno::EINVAL),
             libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID | ..0 => {
                 Ok(Clock::Processor)
             }
@@ -146,9 +151,13 @@ pub(super) fn adjtimex(supervisor: &mut Supervisor, call: &Call, state: Ptr<Time
 pub(super) fn clock_adjtime(
     supervisor: &mut Supervisor,
     call: &Call,
-    _clock: i32,
+    clock_id: i32,
     state: Ptr<Timex>,
 ) -> CallResult {
+    supervisor.clock_of(call, clock_id)?;
+    if clock_id != libc::CLOCK_REALTIME {
+        return Err(Errno::EOPNOTSUPP);
+    }
     adjtimex(supervisor, call, state)
 }
 
@@ -196,6 +205,9 @@ pub(super) fn nanosleep(
     if let Some(until) = call.again {
         return supervisor.sleep(call, until);
     }
+    if duration.is_null() {
+        return Err(Errno::EFAULT);
+    }
 
     supervisor.set_remainder(call, Timeout::Timespec(remainder));
     let now = supervisor.kernel.now;
@@ -219,7 +231,7 @@ pub(super) fn clock_nanosleep(
     let clock = supervisor.clock_of(call, clock_id)?;
     check_can_wait_on(clock_id)?;
     if clock_id == libc::CLOCK_THREAD_CPUTIME_ID {
-        return Err(Errno::EINVAL);
+        return Err(Errno::EOPNOTSUPP);
     }
     if time.is_null() {
         return Err(Errno::EFAULT);
@@ -244,7 +256,16 @@ pub(super) fn times(supervisor: &mut Supervisor, call: &Call, usage: Ptr<Tms>) -
 
 /// Answers with fixed numbers, because some programs pass on how much processor time and memory they used. NATS is an
 /// example.
-pub(super) fn getrusage(_: &mut Supervisor, _: &Call, _who: i32, usage: Ptr<Rusage>) -> CallResult {
+pub(super) fn getrusage(_: &mut Supervisor, _: &Call, who: i32, usage: Ptr<Rusage>) -> CallResult {
+    if ![
+        libc::RUSAGE_SELF,
+        libc::RUSAGE_CHILDREN,
+        libc::RUSAGE_THREAD,
+    ]
+    .contains(&who)
+    {
+        return Err(Errno::EINVAL);
+    }
     usage.write(Rusage::default())?;
     Ok(Reply::Result(0))
 }
@@ -274,12 +295,15 @@ pub(super) fn sched_yield(_: &mut Supervisor, _: &Call) -> CallResult {
 pub(super) fn sched_getaffinity(
     supervisor: &mut Supervisor,
     call: &Call,
-    _thread: i32,
+    thread: i32,
     size: usize,
     mask: Ptr<u64>,
 ) -> CallResult {
-    if size < 8 {
+    if size == 0 || !size.is_multiple_of(8) {
         return Err(Errno::EINVAL);
+    }
+    if !supervisor.is_known(thread) {
+        return Err(Errno::ESRCH);
     }
     mask.write((1 << supervisor.processors_of(call)) - 1)?;
     Ok(Reply::Result(8))

@@ -110,7 +110,7 @@ pub(super) fn getgroups(
     let groups = supervisor
         .identity_of(call.process)
         .map_or(&[][..], |it| &it.groups);
-    if (1..groups.len()).contains(&(room as usize)) {
+    if room.cast_signed() < 0 || (1..groups.len()).contains(&(room as usize)) {
         return Err(Errno::EINVAL);
     }
     if room > 0 && !groups.is_empty() {

@@ -144,6 +144,15 @@ impl Kernel {
         }
     }
 
+    /// Puts an accepted connection back, because there is no free descriptor for it. Returns whether that was possible.
+    pub(crate) fn unaccept(&mut self, listener: ObjectId, connection: ObjectId) -> bool {
+        let Kind::Listener { arrived, .. } = &mut self.object(listener).kind else {
+            return false;
+        };
+        arrived.push_front(connection);
+        true
+    }
+
     /// Closes one or both directions of a socket.
     pub(crate) fn shut_down(
         &mut self,

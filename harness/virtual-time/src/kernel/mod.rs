@@ -63,6 +63,8 @@ const COUNTER_MAX: u64 = u64::MAX - 1;
 pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) nonblocking: bool,
+    /// Whether it has `O_APPEND`, which has no effect.
+    pub(crate) appends: bool,
     /// Whether it has `O_ASYNC`, and the process that then gets SIGIO.
     pub(crate) is_asynchronous: bool,
     pub(crate) owner: i32,
@@ -204,6 +206,7 @@ impl Kernel {
         let object = Object {
             kind,
             nonblocking: false,
+            appends: false,
             is_asynchronous: false,
             owner: 0,
             socket: None,
@@ -369,7 +372,16 @@ impl Kernel {
                 *read = end;
                 Ok(part)
             }
-            Kind::Unconnected | Kind::Listener { .. } => Err(Errno::ENOTCONN),
+            Kind::Unconnected | Kind::Listener { .. } => {
+                let socket = self.socket(id)?;
+                let is_unix_stream =
+                    !socket.is_internet() && socket.style == nix::libc::SOCK_STREAM;
+                Err(if is_unix_stream {
+                    Errno::EINVAL
+                } else {
+                    Errno::ENOTCONN
+                })
+            }
             Kind::Random | Kind::Epoll(_) | Kind::Signals { .. } => Err(Errno::EINVAL),
         };
         bytes.map(Message::from)

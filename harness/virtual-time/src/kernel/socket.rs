@@ -30,6 +30,8 @@ pub(crate) struct Socket {
     pub(crate) linger: Option<i32>,
     /// The error that the next call reports, once.
     pub(crate) error: Option<Errno>,
+    /// True from the start of a connection until a `connect` has reported its result.
+    pub(crate) is_connecting: bool,
     /// The process that created the socket, or that made it listen or connect.
     pub(crate) process: i32,
     pub(crate) peer_process: Option<i32>,
@@ -46,6 +48,7 @@ impl Socket {
             send_timeout: None,
             linger: None,
             error: None,
+            is_connecting: false,
             process,
             peer_process: None,
         }

@@ -135,7 +135,7 @@ impl Kernel {
         stream.in_flight + waiting
     }
 
-    fn room(&self, id: ObjectId) -> usize {
+    pub(crate) fn room(&self, id: ObjectId) -> usize {
         let both = self.stream(id).zip(self.socket(id).ok());
         both.map_or(0, |(stream, socket)| {
             socket

@@ -16,7 +16,7 @@ use crate::arch::injected::READING;
 use crate::arch::{NO_CALL, Registers};
 use crate::calls::table::{self, Row};
 use crate::calls::{Call, Reply, status, users};
-use crate::kernel::{CALL, Clock};
+use crate::kernel::{CALL, Clock, ObjectId};
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
@@ -279,16 +279,24 @@ impl Supervisor {
             // A name that remains is overwritten by the next text.
             After::TextOpened => drop(std::fs::remove_file(super::TEXT_FILE)),
             _ if result >= 0 => self.follow(&call, &after, result as i32),
-            // An object that got no descriptor is closed.
-            After::Descriptor { object, .. } => {
-                self.kernel.hold(object);
-                self.kernel.release(object);
-            }
+            After::Descriptor { object, .. } => self.abandon(&call, object),
             After::Pair { ends, .. } => ends.into_iter().for_each(|end| self.kernel.release(end)),
             _ => {}
         }
         self.record(&call, result);
         self.set_registers(id, &registers);
+    }
+
+    /// Closes an object that got no descriptor. A connection waits for the next `accept` instead.
+    fn abandon(&mut self, call: &Call, object: ObjectId) {
+        if matches!(call.canonical, libc::SYS_accept | libc::SYS_accept4)
+            && let Some(listener) = self.object_of(call, call.descriptor())
+            && self.kernel.unaccept(listener, object)
+        {
+            return;
+        }
+        self.kernel.hold(object);
+        self.kernel.release(object);
     }
 
     /// Records the changes that a successful call has made.

@@ -32,7 +32,9 @@ const HELD_AT: [i64; 4] = [
 ];
 
 /// Calls that have a handler, but at which threads do not stop if an argument meets a condition.
-const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 5] = [
+const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 6] = [
+    // Only files can be read at an offset.
+    (libc::SYS_preadv2, 3, SeccompCmpOp::Ne, u32::MAX as u64),
     // The auditor skips the holes of files, which move when a snapshot is restored.
     (libc::SYS_lseek, 2, SeccompCmpOp::Eq, libc::SEEK_DATA as u64),
     // The auditor asks for the lengths of logs.

@@ -40,7 +40,6 @@ pub(crate) fn canonical(number: i64, arguments: [u64; 6]) -> (i64, [u64; 6]) {
         libc::SYS_eventfd => (libc::SYS_eventfd2, [a, 0, 0, 0, 0, 0]),
         libc::SYS_signalfd => (libc::SYS_signalfd4, [a, b, c, 0, 0, 0]),
         libc::SYS_inotify_init => (libc::SYS_inotify_init1, [0, 0, 0, 0, 0, 0]),
-        libc::SYS_epoll_create => (libc::SYS_epoll_create1, [0, 0, 0, 0, 0, 0]),
         libc::SYS_epoll_wait => (libc::SYS_epoll_pwait, [a, b, c, d, 0, 0]),
         _ => (number, arguments),
     }
