@@ -15,6 +15,8 @@ mod alarms;
 mod buffers;
 mod call;
 mod children;
+#[cfg(test)]
+mod conformance;
 mod control;
 mod data;
 mod descriptors;
