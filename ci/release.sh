@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the archive, its checksum and the Python wheel from one binary, and tests both outside the checkout.
 # usage: ci/release.sh [TARGET [DIRECTORY]]      (default: this machine, target/release-archives)
+#   TARGET    a target of Rust, or `linux` for both x86-64 and arm64; Linux also gets the files of the container image
 #   TRIBUNAL  a binary to pack, instead of `cargo build --release`
 # For another machine's TARGET, the archive has no man pages or completions, and nothing is tested.
 set -euo pipefail
@@ -8,6 +9,12 @@ binary=${TRIBUNAL:+$(realpath "$TRIBUNAL")}
 cd "$(dirname "$0")/.."
 host=$(rustc --print host-tuple)
 target=${1:-$host} directory=${2:-target/release-archives}
+if [ "$target" = linux ]; then
+    [ -z "$binary" ] || { echo "ci/release.sh: TRIBUNAL is for one target; name that instead of linux" >&2 && exit 64; }
+    for processor in x86_64 aarch64; do ci/release.sh $processor-unknown-linux-gnu "$directory"; done
+    exit
+fi
+
 archive=tribunal-$target.tar.gz
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
@@ -15,6 +22,10 @@ trap 'rm -rf "$stage"' EXIT
 if [ -z "$binary" ] && [ "$target" = "$host" ]; then
     cargo build --release --locked
     binary=${CARGO_TARGET_DIR:-target}/release/tribunal
+elif [ -z "$binary" ] && [ "$target" = aarch64-unknown-linux-gnu ] && [ -z "${CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER:-}" ] &&
+    ci/arm64/setup.sh; then
+    ci/arm64/cargo.sh build --profile dist --locked
+    binary=${ARM64:-target/arm64}/build/$target/dist/tribunal
 elif [ -z "$binary" ]; then
     # The host's `strip` may not know the target, so the profile strips instead.
     cargo build --profile dist --locked --target "$target"
@@ -25,6 +36,7 @@ contents=$stage/contents
 mkdir "$contents"
 cp "$binary" "$contents/tribunal"
 cp README.md LICENSE-APACHE LICENSE-MIT "$contents"
+[[ $target != *linux* ]] || cp ci/seccomp.json "$contents"
 if [ "$target" = "$host" ]; then
     strip "$contents/tribunal"
     "$contents/tribunal" manual "$contents/man"
@@ -45,4 +57,5 @@ fi
 
 mkdir -p "$directory"
 mv "$stage/$archive"{,.sha256} "$stage"/*.whl "$directory"
+[[ $target != *linux* ]] || cp ci/Containerfile ci/seccomp.json "$directory"
 ls -l "$directory"
