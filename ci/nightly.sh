@@ -66,6 +66,8 @@ columns         packages   20       Parquet against DuckDB, pandas and Polars
 tools           packages   20       the mutation tool, and that the benchmarks of other libraries compile
 licences        packages   20       the licences and sources of dependencies
 advisories      packages   20       dependencies against the RustSec database
+arm64-worlds    arm64      60       the conformance suite and the other tests of virtual time, on emulated arm64
+arm64-audits    arm64      90       audits, replays and gdb there
 END
 }
 
@@ -98,6 +100,14 @@ check_tools() {
     done
     cargo test --manifest-path ci/tests/mutants/Cargo.toml --target-dir target --locked --quiet
     ci/bench/comparisons.sh check
+}
+
+arm64_worlds() {
+    local tests=(ci/arm64/cargo.sh test --package tribunal-virtual-time --locked --quiet --lib --test worlds --)
+    [ -z "${QUICK:-}" ] || tests+=(conformance arm64)
+    ci/arm64/setup.sh
+    "${tests[@]}"
+    KERNEL=16k CPU=max,pauth-impdef=on "${tests[@]}"
 }
 
 run_step() {
@@ -200,6 +210,15 @@ run_step() {
         target/tools/cargo-deny/bin/cargo-deny fetch db || unavailable "the advisory database cannot be fetched"
         target/tools/cargo-deny/bin/cargo-deny --all-features check advisories
         ;;
+
+    arm64-worlds) arm64_worlds ;;
+    arm64-audits)
+        ci/arm64/setup.sh
+        ci/arm64/cargo.sh build --workspace --locked --quiet --bin tribunal
+        local binary=${ARM64:-target/arm64}/build/aarch64-unknown-linux-gnu/debug/tribunal
+        ci/arm64/run.sh ci/tests/replays.sh "$binary" ${QUICK:+c}
+        ci/arm64/run.sh ci/tests/debugger.sh "$binary" c
+        ;;
     *) usage "step '$1' has no commands" ;;
     esac
 }
@@ -269,8 +288,8 @@ for argument; do
 done
 [ ${#chosen[@]} -gt 0 ] || chosen=("$(steps | tail -n +2)")
 
-# The steps of `packages` build their own programs.
-if [ -z "${TRIBUNAL:-}" ] && [ -n "$(printf '%s\n' "${chosen[@]}" | awk '$2 != "packages"')" ]; then
+# The steps of `packages` and `arm64` build their own programs.
+if [ -z "${TRIBUNAL:-}" ] && [ -n "$(printf '%s\n' "${chosen[@]}" | awk '$2 != "packages" && $2 != "arm64"')" ]; then
     cargo build --release --locked --quiet
     export TRIBUNAL=$PWD/target/release/tribunal
 fi

@@ -14,3 +14,14 @@ jobs:
       # Virtual time needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v6
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo clippy --package tribunal-virtual-time --all-targets --locked -- -D warnings
+      # These tests include the conformance suite.
+      - run: cargo test --package tribunal-virtual-time --locked
+      - run: cargo build --locked
+      - run: ci/tests/replays.sh target/debug/tribunal c python

@@ -11,5 +11,6 @@ cargo=cargo
 [ "$1" != clippy ] || cargo=$ARM64/host/usr/bin/cargo-clippy
 
 # An audit spends most of its time in these two crates.
-unpacked "$cargo" "$1" --target aarch64-unknown-linux-gnu --config profile.dev.debug-assertions=false \
+unpacked "$cargo" "$1" --target aarch64-unknown-linux-gnu \
+    --config profile.dev.debug-assertions=false --config profile.test.debug-assertions=false \
     --config profile.dev.package.tribunal-virtual-time.opt-level=1 --config profile.dev.package.serde_json.opt-level=1 "${@:2}"

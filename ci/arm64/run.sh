@@ -44,6 +44,7 @@ export HOME=/root PATH=${ARM64@Q}/build/aarch64-unknown-linux-gnu/debug:/usr/bin
 busybox --install -s /busybox
 ln -s /proc/self/fd /dev/fd
 ln -s fd/0 /dev/stdin; ln -s fd/1 /dev/stdout; ln -s fd/2 /dev/stderr
+mkdir /dev/pts && busybox mount -t devpts pts /dev/pts
 ip link set lo up
 stty -onlcr
 cd ${PWD@Q}

@@ -5,7 +5,7 @@
 set -euo pipefail
 . "$(dirname "$0")/lib.sh"
 . "$top/ci/lib.sh"
-GUEST_PACKAGES=(bash busybox-static coreutils dash etcd-server gcc gdb grep jq libc-bin libc6-dev python3 sed util-linux)
+GUEST_PACKAGES=(bash busybox-static coreutils dash etcd-server gcc gdb grep jq libc-bin libc6-dev libseccomp2 python3 sed util-linux)
 MODULES=(virtio_pci 9pnet_virtio 9p overlay fuse veth bridge tun)
 
 if [ "$(uname -m)" != x86_64 ] || ! grep -qs bookworm /etc/os-release; then
