@@ -10,9 +10,10 @@ use crate::invocation::{Ended, Place};
 
 const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
 
-/// System calls of x86-64.
-const PERSONALITY: &str = "135";
-const PROCESS_VM_READV: &str = "310";
+/// The numbers of system calls.
+const IS_ARM64: bool = cfg!(target_arch = "aarch64");
+const PERSONALITY: &str = if IS_ARM64 { "92" } else { "135" };
+const PROCESS_VM_READV: &str = if IS_ARM64 { "270" } else { "310" };
 const PIDFD_GETFD: &str = "438";
 
 fn compile(place: &Place, arguments: &[&str]) {
@@ -227,6 +228,36 @@ fn nodes_have_the_limits_that_databases_ask_for() {
             "Max open files 1000000 1000000 files",
             "enforced"
         ]
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_run_from_the_other_architecture_counts_as_changed() {
+    let place = store("");
+    audits(
+        &place,
+        "store.toml --virtual-time",
+        "0 --faults none --seed 0",
+    );
+
+    let latest = place.path().join("target/tribunal/latest/nodes/0");
+    let folder = latest.canonicalize().unwrap();
+    let mut recipe: serde_json::Value =
+        serde_json::from_str(&place.file("nodes/0/world.json")).unwrap();
+    let mut replay_with = |field: &str, value: &str| {
+        *recipe.pointer_mut(field).unwrap() = value.into();
+        std::fs::write(folder.join("world.json"), recipe.to_string()).unwrap();
+        place.run(&format!("replay {}", folder.display()))
+    };
+
+    replay_with("/outcome/digest", "other").with(3);
+    let ended = replay_with("/architecture", "riscv64").with(0);
+    assert!(
+        ended
+            .err
+            .contains("the architecture (the run was recorded on riscv64)"),
+        "{ended:?}"
     );
 }
 
