@@ -20,6 +20,7 @@ use timely::dataflow::{InputHandleVec, ProbeHandle};
 use timely::worker::{Config, Worker};
 
 use super::connection::{Connection, Traffic};
+use crate::levels::now;
 
 /// The longest wait before a worker checks whether it must stop.
 const TICK: Duration = Duration::from_millis(20);
@@ -70,7 +71,8 @@ impl<'a> Network<'a> {
         let allocator = Allocator::Tcp(builders.remove(0).build());
 
         Ok(Self {
-            worker: Worker::new(Config::default(), allocator, None),
+            // Without a clock, timely spins instead of waiting.
+            worker: Worker::new(Config::default(), allocator, Some(now())),
             _threads,
             sockets,
             traffic,
