@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use nix::libc;
 
 use crate::FOLDER;
-use crate::arch::SYS_RENAMEAT;
+use crate::arch::{SYS_RENAMEAT, page_size};
 use crate::calls::{Buffers, Call, aio, resolve_path};
 use crate::nodes::SyncScope;
 use crate::supervisor::Supervisor;
@@ -110,8 +110,9 @@ fn mapped_part<'a>(line: &'a [u8], addresses: &Range<u64>) -> Option<(&'a [u8], 
     (is_shared && from < to).then(|| (path, from - start + offset..to - start + offset))
 }
 
-/// Returns what an `msync` covers. If it spans the mappings of several files, that is everything.
+/// Returns the whole pages that an `msync` covers. If it spans the mappings of several files, that is everything.
 fn synced_memory(call: &Call, address: u64, length: u64) -> Option<(PathBuf, Action)> {
+    let length = length.checked_next_multiple_of(page_size())?;
     let maps = fs::read(format!("/proc/{}/maps", call.thread)).ok()?;
     let lines = maps.split(|byte| *byte == b'\n');
     let mut parts =
