@@ -5,7 +5,7 @@
 #SBATCH --ntasks={tasks}
 #SBATCH --requeue
 #SBATCH --output={logs}/slurm-%j.log
-# shellcheck disable=SC2016 # each task expands its own variables
+# shellcheck disable=SC1083,SC2016 # braces are placeholders, and each task expands its own variables
 set -eu
 export FIRST_PORT="${FIRST_PORT:-$((20000 + SLURM_JOB_ID % 40 * 256))}"
 peers=$(srun sh -c 'echo "$SLURM_PROCID $SLURMD_NODENAME:$((FIRST_PORT + SLURM_PROCID))"' | sort -n | cut -d ' ' -f 2 | paste -s -d , -)
