@@ -1,6 +1,7 @@
 //! Makes the output of audited programs safe to display: escapes control characters and truncates long lines.
 
 use std::borrow::Cow;
+use std::env::consts::{ARCH, OS};
 use std::fmt;
 use std::fs;
 use std::io;
@@ -8,6 +9,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
+use rustix::io::Errno;
 
 /// The maximum number of characters that are shown of a line.
 const LETTERS_MAX: usize = 400;
@@ -67,6 +69,9 @@ pub(crate) fn cannot_start(program: &str, error: &io::Error) -> String {
         io::ErrorKind::PermissionDenied => {
             format!("cannot start `{program}`: {error}; check that it is executable (`chmod +x`)")
         }
+        _ if error.raw_os_error() == Some(Errno::NOEXEC.raw_os_error()) => format!(
+            "cannot start `{program}`: {error}; build it for {OS} on {ARCH}, or add a `#!` line to a script"
+        ),
         _ => format!("cannot start `{program}`: {error}"),
     }
 }

@@ -9,7 +9,8 @@ use tribunal_engine::util::log;
 use tribunal_histories::{EventRecord, History, NodeId};
 use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
+use tribunal_virtual_time::machine::Lack;
+use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE, machine_lacks};
 
 use super::inputs::LISTING;
 use super::outcomes::{self, JudgedRun};
@@ -87,8 +88,13 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
         run_and_judge(&mut again, scratch, stop)?;
         let digest = |recipe: &Recipe| recipe.outcome.as_ref().map(|it| it.digest.clone());
         if digest(&recipe).is_some() && digest(&recipe) != digest(&again) {
+            let hint = if machine_lacks().contains(&Lack::CounterTrap) {
+                ". Programs that read the processor's counter replay only on Linux 6.12 or later"
+            } else {
+                ""
+            };
             return Err(format!(
-                "the replay differs from the recorded run; `{}` says where",
+                "the replay differs from the recorded run; `{}` says where{hint}",
                 replay_command(folder)
             ));
         }

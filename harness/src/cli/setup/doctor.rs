@@ -265,7 +265,9 @@ fn faults(_: &Args) -> anyhow::Result<String> {
 
     let text = texts.join("; ");
     if results.iter().any(|(_, result)| result.is_err()) {
-        bail!(Missing(format!("in real time, {text}")));
+        bail!(Missing(format!(
+            "in real time, {text}; virtual time is not affected"
+        )));
     }
     Ok(text)
 }
