@@ -7,10 +7,11 @@ set -euo pipefail
 top=$(cd "$(dirname "$0")/.." && pwd)
 builder=rust:1-bookworm
 
-# The volume keeps the build, so only the first call takes long.
+# The volume keeps the build, so only the first call takes long. Each checkout has its own folder there.
+target=/build/$(cksum <<<"$top" | cut -d ' ' -f 1)
 # shellcheck disable=SC2016 # the image sets RUST_VERSION
 docker run --rm --volume "$top:/source:ro" --volume tribunal-build:/build --workdir /source \
-    --env CARGO_HOME=/build/cargo --env CARGO_TARGET_DIR=/build \
+    --env CARGO_HOME=/build/cargo --env "CARGO_TARGET_DIR=$target" \
     $builder sh -c 'cargo "+$RUST_VERSION" build --release --locked'
 
 if [ $# = 0 ]; then
@@ -21,8 +22,9 @@ if [ $# = 0 ]; then
 fi
 
 options=(--rm --init --interactive --user "$(id -u):$(id -g)" --env HOME=/tmp --tmpfs /tmp:exec --entrypoint sh)
+for name in ${!TRIBUNAL_*}; do options+=(--env "$name"); done
 if [ -t 0 ] && [ -t 1 ]; then options+=(--tty); fi
 # shellcheck disable=SC2016 # the container's shell expands these
 exec docker run "${options[@]}" --volume tribunal-build:/build:ro --volume "$PWD:/work" --workdir /work \
     --security-opt "seccomp=$top/ci/seccomp.json" --security-opt apparmor=unconfined --security-opt systempaths=unconfined \
-    "${IMAGE:-$builder}" -c 'export PATH="/build/release:$PATH"; exec "$@"' sh "$@"
+    "${IMAGE:-$builder}" -c 'export PATH="$1:$PATH"; shift; exec "$@"' sh "$target/release" "$@"
