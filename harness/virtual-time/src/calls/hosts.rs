@@ -4,7 +4,7 @@ use nix::errno::Errno;
 use nix::mount::{MntFlags, umount2};
 
 use super::{Call, CallResult, Reply};
-use crate::hosts::Order;
+use crate::hosts::{Host, Order};
 use crate::kernel::{Kind, NEVER};
 use crate::supervisor::log::log;
 use crate::supervisor::{Supervisor, mounts};
@@ -17,6 +17,13 @@ impl Supervisor {
             text: serde_json::to_vec(&traffic).unwrap_or_default(),
             read: 0,
         }
+    }
+
+    /// Sets the date and rate of a host's clock, and moves the deadlines that depend on it.
+    fn set_host_clock(&mut self, host: Host, ahead_ns: i64, rate_ppm: u32) {
+        self.kernel.set_date(host, ahead_ns, rate_ppm);
+        self.replan_alarms(host);
+        self.follow_date(host);
     }
 
     /// Carries out an order that a program has written to the file.
@@ -43,11 +50,7 @@ impl Supervisor {
                 host,
                 ahead_ns,
                 rate_ppm,
-            } => {
-                self.kernel.set_date(host, ahead_ns, rate_ppm);
-                self.replan_alarms(host);
-                self.follow_date(host);
-            }
+            } => self.set_host_clock(host, ahead_ns, rate_ppm),
             Order::Begin => {
                 self.kernel.journal.since = Some(self.kernel.now);
                 if let Some(wait) = self.begin_test(call.thread) {
