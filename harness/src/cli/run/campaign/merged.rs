@@ -79,7 +79,7 @@ fn length(found: &FindingResult) -> (usize, u64) {
 }
 
 /// Adds numbers, including those in nested values. The entries of a list are counts of things. Two entries belong to
-/// the same thing if everything except their numbers is equal.
+/// the same thing if everything except their numbers is equal. Lists of runs are joined instead.
 fn add(sum: &mut Json, more: &Json) {
     match (&mut *sum, more) {
         (Json::Null, more) => *sum = more.clone(),
@@ -91,6 +91,10 @@ fn add(sum: &mut Json, more: &Json) {
             for (name, more) in more {
                 add(sum.entry(name).or_insert(Json::Null), more);
             }
+        }
+        (Json::Array(runs), Json::Array(more)) if more.iter().any(|it| it["seed"].is_u64()) => {
+            runs.extend_from_slice(more);
+            runs.sort_by_key(|run| (run["plan"].as_u64(), run["seed"].as_u64()));
         }
         (Json::Array(sum), Json::Array(more)) => {
             for more in more {
@@ -531,6 +535,16 @@ fn coverage(totals: &Json) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn seeds_are_listed_and_not_added() {
+        let [first, last] = [2, u64::MAX].map(|seed| json!({"plan": 0, "seed": seed}));
+        let mut sum = json!([last]);
+
+        add(&mut sum, &json!([first]));
+
+        assert_eq!(sum, json!([first, last]));
+    }
 
     #[test]
     fn counts_are_added_by_their_names_in_any_order() {
