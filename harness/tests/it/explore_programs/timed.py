@@ -1,4 +1,6 @@
 """A node with timers for `explore maelstrom`, with the behaviour that its arguments name."""
+# A test fixture, which needs no annotations.
+# mypy: ignore-errors
 
 import json
 import os
