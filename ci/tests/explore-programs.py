@@ -22,9 +22,9 @@ WRITE_AND_READ = "--client 'write x 1; read x'"
 # The flags of each case, and the replacements that plant its mistake.
 CASES: dict[str, tuple[str, dict[str, str]]] = {
     "raft.go/one-election": (f"{WRITE_AND_READ} --begin 'fire n0' --timeouts append=1", {}),
-    "raft.go/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2", {}),
+    "raft.go/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2,wait=0", {}),
     "raft.py/one-election": (f"{WRITE_AND_READ} --timeouts request_vote=1", {}),
-    "raft.py/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2 --grain exchanges --actors 2", {}),
+    "raft.py/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2,wait=0 --grain exchanges --actors 2", {}),
     "synod.py/three-ballots": ("--client 'write x 1' --client 'write x 2' --asks own --timeouts 1", {}),
     "raft.go/votes-twice": ("", {' && (r.VotedFor == "" || r.VotedFor == from)': ""}),
     "raft.go/ignores-log-in-votes": ("", {"isUpToDate := ": "isUpToDate := true || "}),
