@@ -13,6 +13,7 @@
 
 pub(crate) mod counting;
 pub(crate) mod injected;
+pub(crate) mod register_sets;
 pub(crate) mod step;
 
 #[cfg(target_arch = "aarch64")]

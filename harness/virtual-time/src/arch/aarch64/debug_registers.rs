@@ -5,7 +5,7 @@ use zerocopy::IntoBytes;
 
 use super::registers::read_set;
 use super::{Registers, Reservation};
-use crate::supervisor::system::write_register_set;
+use crate::arch::register_sets::write_register_set;
 
 /// The number of slots that are used.
 pub(crate) const SLOTS: usize = 4;

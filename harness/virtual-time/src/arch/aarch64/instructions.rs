@@ -10,8 +10,8 @@ use nix::libc;
 
 use super::Registers;
 use super::decode::Instruction;
+use crate::arch::register_sets::write_register_set;
 use crate::kernel::{SECOND, Time};
-use crate::supervisor::system::write_register_set;
 
 /// The `mrs` instructions for `cntfrq_el0`, `cntvct_el0` and `cntvctss_el0`, without their target register.
 const READ_FREQUENCY: u32 = 0xd53b_e000;

@@ -5,7 +5,7 @@ use zerocopy::IntoBytes;
 
 use super::GENERAL_REGISTERS;
 use super::registers::{NT_PRFPREG, NT_PRSTATUS, read_set};
-use crate::supervisor::system::write_register_set;
+use crate::arch::register_sets::write_register_set;
 
 /// The bytes that gdb has of each set. Its `cpsr` has only 32 bits, and it has no padding after `fpsr` and `fpcr`.
 const GENERAL_BYTES: usize = 8 * GENERAL_REGISTERS - 4;

@@ -9,7 +9,7 @@ use zerocopy::{FromBytes, IntoBytes};
 
 use super::{GENERAL_REGISTERS, SYSCALL};
 use crate::arch::NO_CALL;
-use crate::supervisor::system::{read_register_set, write_register_set};
+use crate::arch::register_sets::{read_register_set, write_register_set};
 
 pub(super) const NT_PRSTATUS: usize = 1;
 pub(super) const NT_PRFPREG: usize = 2;

@@ -12,6 +12,7 @@ use syscalls::Sysno;
 use super::files::{Descriptor, Files, Opened, restore_descriptors};
 use super::mappings::Memory;
 use super::{LAST_ID, unsupported};
+use crate::arch::register_sets::{read_register_set, write_register_set};
 use crate::arch::{EXTENDED_REGISTERS, NO_CALL, Registers, debug_registers};
 use crate::memory::Ptr;
 use crate::supervisor::batch::{Batch, finish_call, reenter_call};
@@ -79,7 +80,7 @@ fn option(option: i32) -> u64 {
 
 fn register_set(thread: i32, set: usize) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; 16 << 10];
-    let length = system::read_register_set(thread, set, &mut bytes)?;
+    let length = read_register_set(thread, set, &mut bytes)?;
     bytes.truncate(length);
     Ok(bytes)
 }
@@ -140,7 +141,7 @@ impl ThreadImage {
         }
         debug_registers::restore(id, &self.breakpoints)?;
         for (set, bytes) in EXTENDED_REGISTERS.iter().zip(&self.extended) {
-            system::write_register_set(id, *set, bytes)?;
+            write_register_set(id, *set, bytes)?;
         }
         system::set_signal_mask(id, self.mask)
     }
