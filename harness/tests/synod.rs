@@ -37,6 +37,8 @@ struct Proposal {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Synod {
+    /// A printed state has no deadlines, so the search of a program also tells states apart by this.
+    timed_out_last: bool,
     promised: Ballot,
     accepted: Vote,
     proposal: Option<Proposal>,
@@ -158,6 +160,8 @@ impl Actor for Synod {
     }
 
     fn step(&mut self, event: Event<Self>, cx: &mut Context<'_, Self>) {
+        self.timed_out_last = matches!(event, Event::Timer(()));
+
         match (event, &self.proposal) {
             (Event::Request(request), Some(_)) => cx.reply(request, Output::Mismatch),
             (Event::Request(request), None)
@@ -184,8 +188,10 @@ fn the_program_has_as_many_states_as_the_actor() {
             .fold(actor, |search, client| search.client(*client));
         let states = actor.run().unwrap().states();
 
-        let flags =
-            format!("explore maelstrom -w lin-kv --asks own --timeouts {timeouts} --budget 10m");
+        // An actor has no clock, and so neither waits nor silent timeouts.
+        let flags = format!(
+            "explore maelstrom -w lin-kv --asks own --timeouts prepare={timeouts},wait=0 --budget 10m"
+        );
         let output = Command::new(env!("CARGO_BIN_EXE_tribunal"))
             .args(flags.split(' '))
             .args(clients.iter().map(|client| format!("--client={client}")))
