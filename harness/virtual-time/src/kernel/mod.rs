@@ -63,7 +63,7 @@ const COUNTER_MAX: u64 = u64::MAX - 1;
 pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) nonblocking: bool,
-    /// Whether it has `O_APPEND`, which has no effect.
+    /// True if it has `O_APPEND`, which has no effect.
     pub(crate) appends: bool,
     /// Whether it has `O_ASYNC`, and the process that then gets SIGIO.
     pub(crate) is_asynchronous: bool,

@@ -92,7 +92,7 @@ impl fmt::Display for Input {
     }
 }
 
-/// What a node did after one input.
+/// The effects of one input on a node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::maelstrom) struct Output {
     pub(in crate::maelstrom) sent: Vec<Wire>,

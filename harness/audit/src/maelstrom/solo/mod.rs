@@ -1,4 +1,4 @@
-//! Runs one node alone in virtual time, so that what it does depends only on its inputs.
+//! Runs one node alone in virtual time, so that its behaviour depends only on its inputs.
 //!
 //! For example, the inputs `start, timeout, vote from n1` give a Raft node three outputs: nothing, two requests for votes,
 //! and two heartbeats. Its clock advances only during the timeout.
