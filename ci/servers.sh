@@ -134,7 +134,7 @@ ovsdb() {
     audit invalid ovsdb/local --nemesis partition --budget 10m
     planted RI4 ovsdb --nemesis none # log-matching
     still_fails harness/examples/subjects/ovsdb/regressions/*.txt
-    python3 ci/tests/ovsdb_paused_server.py
+    python3 harness/examples/subjects/ovsdb/reproduce/paused_server.py
 }
 
 postgres() {
@@ -164,7 +164,7 @@ pysyncobj() {
     # In 0.3.17, installing a snapshot can lose writes (docs/findings.md).
     violates RI6 pysyncobj/snapshots --nemesis packet --seeds 0..10 # state-machine-safety
     still_fails harness/examples/subjects/pysyncobj/regressions/*.txt
-    python3 ci/tests/pysyncobj_lost_write.py
+    python3 harness/examples/subjects/pysyncobj/reproduce/lost_write.py
 }
 
 redis() {

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Reproduces three findings about OpenBao without Tribunal, on three local nodes. Needs `bao` and `strace`.
 
-usage: openbao_findings.py lost [BYTES]   a follower drops a committed secret of this size; 500000 is the control
-       openbao_findings.py repeated       `bao write` is executed twice, although its retries are off
-       openbao_findings.py stale          after a pause, the former active node returns an overwritten secret
+usage: bugs.py lost [BYTES]   a follower drops a committed secret of this size; 500000 is the control
+       bugs.py repeated       `bao write` is executed twice, although its retries are off
+       bugs.py stale          after a pause, the former active node returns an overwritten secret
 
 Exits with 0 if that happened.
 """

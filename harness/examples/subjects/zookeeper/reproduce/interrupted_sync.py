@@ -1,6 +1,6 @@
 """Kills a ZooKeeper follower while it logs the transactions that it missed, without Tribunal (docs/findings.md).
 
-usage: zookeeper_interrupted_sync.py openat|fdatasync [FOLDER_OF_JARS]
+usage: interrupted_sync.py openat|fdatasync [FOLDER_OF_JARS]
 
 The follower is killed at that call on its new log file. With `openat`, 3.8.0 loses an acknowledged write. With
 `fdatasync`, 3.9.6 cannot restart. This needs strace and Debian's python3-kazoo.
@@ -21,7 +21,7 @@ from typing import Any
 
 from kazoo.client import KazooClient  # type: ignore[import-not-found]
 
-NODE = Path(__file__).resolve().parents[2] / "harness/examples/subjects/zookeeper/node.sh"
+NODE = Path(__file__).resolve().parents[1] / "node.sh"
 HOST = "127.0.0.1"
 TIMEOUT = 120
 

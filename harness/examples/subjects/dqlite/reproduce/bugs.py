@@ -2,7 +2,7 @@
 
 Exits with 0 if each bug shows, and its control passes.
 
-usage: dqlite_bugs.py [lost-write] [killed-truncation] [stop]
+usage: bugs.py [lost-write] [killed-truncation] [stop]
 """
 
 import contextlib
@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-SUBJECT = Path(__file__).resolve().parents[2] / "harness/examples/subjects/dqlite"
+SUBJECT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(SUBJECT))
 sys.dont_write_bytecode = True
 
