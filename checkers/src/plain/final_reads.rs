@@ -1,14 +1,14 @@
 //! Finds the final reads of an eventually consistent object, which must have everything.
 //!
-//! A generator that ends all faults, waits, and then reads calls these reads `final-read`, and each of them must have
-//! everything. In a history without such reads, only the last read counts, as in Jepsen.
+//! A generator that ends all faults, waits, and then reads calls these reads `final-read`, or marks them with
+//! `:final? true`. In a history without such reads, only the last read counts, as in Jepsen.
 
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 /// The names of reads. The last one means a final read.
 pub(crate) const READS: &[&str] = &["read", "r", FINAL_READ];
 
-pub(crate) const FINAL_READ: &str = "final-read";
+const FINAL_READ: &str = "final-read";
 
 /// The fields with which Jepsen's generators mark final reads.
 pub(crate) const MARKS: &[&str] = &["final?", "final"];
@@ -29,6 +29,11 @@ pub(crate) fn is_marked(history: &History, operation: &Operation) -> bool {
         .any(|mark| mark == Value::Bool(true))
 }
 
+/// Returns whether the name or a mark of a read says that it is final.
+pub(crate) fn is_declared_final(history: &History, read: &Operation) -> bool {
+    history.function(read.function) == FINAL_READ || is_marked(history, read)
+}
+
 /// What is known about the final reads of an object.
 #[derive(Debug, Default)]
 pub(crate) struct FinalReads {
@@ -41,7 +46,7 @@ pub(crate) struct FinalReads {
 impl FinalReads {
     /// Adds a read.
     pub(crate) fn read(&mut self, history: &History, read: &Operation) {
-        self.are_named |= history.function(read.function) == FINAL_READ;
+        self.are_named |= is_declared_final(history, read);
         if read.outcome == Outcome::Ok {
             self.last = self.last.max(Some(read.invoked));
         }
@@ -54,9 +59,10 @@ impl FinalReads {
 
     /// Returns whether a read is final.
     pub(crate) fn is_final(&self, history: &History, read: &Operation) -> bool {
-        match self.are_named {
-            true => history.function(read.function) == FINAL_READ,
-            false => self.last == Some(read.invoked),
+        if self.are_named {
+            is_declared_final(history, read)
+        } else {
+            self.last == Some(read.invoked)
         }
     }
 }

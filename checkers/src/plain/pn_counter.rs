@@ -7,13 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, first};
 use crate::plain::by_key::{by_key, out_of_bounds};
-use crate::plain::final_reads::{FinalReads, MARKS, READS, is_marked};
+use crate::plain::final_reads::{FinalReads, MARKS, READS};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::{all, count, range, read_of};
@@ -41,8 +40,6 @@ struct CounterHistory {
     additions: Vec<(Operation, i64)>,
     /// The reads with their results.
     reads: Vec<(Operation, i64)>,
-    /// The reads that are marked as final, by the positions of their invocations.
-    marked: FxHashSet<usize>,
     final_reads: FinalReads,
     /// The position at which the last addition began or was acknowledged.
     last_change: Option<usize>,
@@ -86,9 +83,6 @@ impl CounterHistory {
             }
             function if READS.contains(&function) => {
                 self.final_reads.read(history, &operation);
-                if is_marked(history, &operation) {
-                    self.marked.insert(operation.invoked);
-                }
                 if operation.outcome == Outcome::Ok {
                     let value = history.value(operation.output);
                     let value = value.as_int().ok_or(Misfit::Output)?;
@@ -160,9 +154,6 @@ impl CounterHistory {
 
     /// Returns whether a read is final.
     fn is_final(&self, history: &History, read: &Operation) -> bool {
-        if !self.marked.is_empty() {
-            return self.marked.contains(&read.invoked);
-        }
         let is_late = self.last_change.is_none_or(|change| change < read.invoked);
         self.final_reads.is_final(history, read) && (is_late || self.final_reads.are_named())
     }

@@ -30,7 +30,7 @@ pub(crate) const NAME: &str = "set-full";
 const ABOUT: &str = "An eventually consistent grow-only set, or broadcast messages. Every final read must contain \
                      each acknowledged or observed element exactly once, and no element that was never added. \
                      Elements that were temporarily missing are reported as stale, with the delay. Final reads are \
-                     named final-read; if there are none, the last read is used.";
+                     named final-read or marked `:final? true`; if there are none, the last read is used.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["add", "broadcast"], "element", ""),
     Shape::new(READS, "", "[element …]"),

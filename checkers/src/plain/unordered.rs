@@ -10,7 +10,7 @@ use tribunal_histories::{
 };
 
 use crate::entry::CheckerEntry;
-use crate::plain::final_reads::{FINAL_READ, is_marked};
+use crate::plain::final_reads::is_declared_final;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Judgement, Verdict};
 
@@ -38,8 +38,7 @@ pub(crate) fn check(
         return (entry.check)(history, request, stop);
     }
     let is_final = |operation: &Operation| {
-        is_marked(history, operation)
-            || [FINAL_READ, "drain"].contains(&history.function(operation.function))
+        is_declared_final(history, operation) || history.function(operation.function) == "drain"
     };
     let (finals, others): (Vec<_>, Vec<_>) = history.operations().partition(is_final);
     let needs_finals = WITH_FINAL_READS.contains(&checker);

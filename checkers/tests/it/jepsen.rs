@@ -53,6 +53,18 @@ fn reads_that_are_marked_final_have_everything() {
 }
 
 #[test]
+fn every_marked_read_of_a_set_must_be_complete() {
+    for (mark, expected) in [("", Answer::Valid), (", :final? true", Answer::Invalid)] {
+        let history = edn(&format!(
+            "{{:process 0, :type :invoke, :f :add, :value 4}} {{:process 0, :type :ok, :f :add, :value 4}}
+             {{:process 1, :type :invoke, :f :read{mark}}} {{:process 1, :type :ok, :f :read, :value []{mark}}}
+             {{:process 2, :type :invoke, :f :read{mark}}} {{:process 2, :type :ok, :f :read, :value [4]{mark}}}"
+        ));
+        assert_eq!(answer(&history, &CheckRequest::new("set-full")), expected);
+    }
+}
+
+#[test]
 fn balances_are_negative_only_where_that_is_allowed() {
     let moved = history(r#"transfer {"from":0,"to":1,"amount":13}; read -> [-3,23]"#);
     for checker in ["bank", "linearizable-bank"] {
