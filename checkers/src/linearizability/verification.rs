@@ -3,12 +3,14 @@
 //! For example, the order 4, 0 puts the operation invoked at position 4 before the one invoked at position 0. It is
 //! rejected if the latter had returned at position 3.
 
+mod pool;
+
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Operation, Outcome, ValueId};
 
+use self::pool::Pool;
 use super::partition::{Interpretations, Verbs, position_of};
 use super::record::{NEVER, OpRecord, RecordKind};
 use crate::model::ObjectKind;
@@ -278,8 +280,7 @@ enum Plain {
     Fifo(VecDeque<ValueId>),
     Lifo(Vec<ValueId>),
     Priority(BinaryHeap<Reverse<ValueId>>),
-    /// An unordered queue: how often each element is in it, and the total number.
-    Pool(FxHashMap<ValueId, u32>, u64),
+    Pool(Pool),
 }
 
 impl Plain {
@@ -289,7 +290,7 @@ impl Plain {
             ObjectKind::Fifo => Self::Fifo(VecDeque::new()),
             ObjectKind::Lifo => Self::Lifo(Vec::new()),
             ObjectKind::Priority => Self::Priority(BinaryHeap::new()),
-            ObjectKind::Pool => Self::Pool(FxHashMap::default(), 0),
+            ObjectKind::Pool => Self::Pool(Pool::default()),
         })
     }
 
@@ -319,23 +320,7 @@ impl Plain {
                 ));
                 return Some(true);
             }
-            (Self::Pool(elements, count), RecordKind::Put) => {
-                *elements.entry(value).or_default() += 1;
-                *count += 1;
-                return Some(true);
-            }
-            (Self::Pool(elements, count), RecordKind::Take) => {
-                let there = elements.get_mut(&value).filter(|there| **there > 0);
-                let is_there = there.is_some();
-                if let Some(there) = there {
-                    *there -= 1;
-                    *count -= 1;
-                }
-                return Some(is_there);
-            }
-            (Self::Pool(_, count), RecordKind::TakeNone) => return Some(*count == 0),
-            // The result of a dequeue is unknown, so the model has to find out.
-            (Self::Pool(..), _) => return None,
+            (Self::Pool(pool), _) => return pool.advance(record_kind, value),
             (Self::Fifo(elements), _) => elements.pop_front(),
             (Self::Lifo(elements), _) => elements.pop(),
             (Self::Priority(elements), _) => elements.pop().map(|Reverse(element)| element),
