@@ -29,6 +29,25 @@ fn a_correct_store_passes_and_keeps_only_its_own_objects() {
 }
 
 #[test]
+fn a_subject_can_define_its_own_workload() {
+    let store = ObjectStore::start(Behaviour::IgnoresIfMatch);
+    let subject = format!(
+        r#"client = {{ url = "{}", workloads = ["plain"] }}
+           workload.plain = {{ mix = [{{ f = "write", numbered = true }}, {{ f = "read" }}], model = "register" }}"#,
+        store.url("")
+    );
+    let place = Place::with("s.toml", &subject);
+
+    let mut audit = command(&place, "audit s.toml --ops 200 --rate 100000");
+    audit.envs([
+        ("AWS_ACCESS_KEY_ID", "app"),
+        ("AWS_SECRET_ACCESS_KEY", "secret"),
+    ]);
+    Ended::from(audit.output().unwrap()).with(0);
+    assert!(store.objects.lock().unwrap().is_empty());
+}
+
+#[test]
 fn wrong_conditions_and_listings_are_found() {
     for (behaviour, workload) in [
         (Behaviour::IgnoresIfMatch, "kv"),

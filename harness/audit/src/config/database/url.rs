@@ -23,6 +23,12 @@ pub(crate) enum Protocol {
 }
 
 impl Protocol {
+    /// Returns whether the built-in client performs a workload. S3 needs no schema, so its client also performs those
+    /// that the subject file defines.
+    pub(crate) fn performs(self, workload: &str, own_workloads: &[&str]) -> bool {
+        self.workloads().contains(&workload) || !self.is_sql() && own_workloads.contains(&workload)
+    }
+
     /// Returns the protocol of a URL, which may still have placeholders.
     pub(crate) fn of(url: &str) -> Result<Self, String> {
         let scheme = url.split_once("://").unwrap_or_default().0;

@@ -15,9 +15,10 @@ impl Settings {
     /// Returns the protocol in which the built-in client performs a workload, if it does so for a database.
     pub(crate) fn database_protocol(&self, workload: &str) -> Option<Protocol> {
         let client = self.tables.client.get_ref();
-        client
-            .protocol()
-            .filter(|it| it.workloads().contains(&workload) && client.program(workload).is_none())
+        client.protocol().filter(|it| {
+            it.performs(workload, &self.tables.own_workloads())
+                && client.program(workload).is_none()
+        })
     }
 
     /// Returns the URL of the database if the file has no nodes, because the database is already running.

@@ -149,13 +149,13 @@ impl ClientTable {
             .filter(|_| !built_in.any(|name| name.get_ref() == workload))
     }
 
-    /// Finds mistakes in this table, which begins at `place`, and in the operations. `has_own_workloads` is true if
-    /// the file defines workloads, whose operations may have any name.
+    /// Finds mistakes in this table, which begins at `place`, and in the operations. `own_workloads` are those
+    /// that the file defines, whose operations may have any name.
     pub(crate) fn check(
         &self,
         place: usize,
         operations: &Operations,
-        has_own_workloads: bool,
+        own_workloads: &[&str],
     ) -> Result<(), ConfigError> {
         let error = |why: &str| Err((place, why.to_owned()));
         let kinds = [
@@ -180,7 +180,7 @@ impl ClientTable {
             return error("client.environment needs client.command");
         }
         if let Some(url) = &self.url {
-            return self.check_database(url, operations);
+            return self.check_database(url, operations, own_workloads);
         }
         if self.replica.is_some() || self.isolation.is_some() {
             return error("client.replica and client.isolation need client.url");
@@ -208,7 +208,7 @@ impl ClientTable {
 
         self.check_errors(&self.definite, address)?;
         for (name, operation) in operations {
-            if !has_own_workloads {
+            if own_workloads.is_empty() {
                 check_name(name)?;
             }
             self.check_operation(name, operation)?;
@@ -235,7 +235,12 @@ impl ClientTable {
         Ok(())
     }
 
-    fn check_database(&self, url: &Text, operations: &Operations) -> Result<(), ConfigError> {
+    fn check_database(
+        &self,
+        url: &Text,
+        operations: &Operations,
+        own_workloads: &[&str],
+    ) -> Result<(), ConfigError> {
         let protocol = Protocol::of(url.get_ref()).map_err(|why| wrong(url, why))?;
         if let Some(replica) = &self.replica {
             let why = "the URL of the replica must have the same protocol as that of the database";
@@ -267,7 +272,7 @@ impl ClientTable {
                 protocol.name(),
                 known.join(", ")
             );
-            ensure(known.contains(&name.get_ref().as_str()), name, why)?;
+            ensure(protocol.performs(name.get_ref(), own_workloads), name, why)?;
         }
         self.check_errors(&self.definite, url)
     }

@@ -329,6 +329,14 @@ impl Tables {
         !self.client.span().is_empty()
     }
 
+    /// Returns the names of the workloads that the file defines.
+    pub(crate) fn own_workloads(&self) -> Vec<&str> {
+        self.workload
+            .keys()
+            .map(|name| name.get_ref().as_str())
+            .collect()
+    }
+
     /// Returns false if the file shows that no workload has an operation.
     fn may_have_operation(&self, operation: &str) -> bool {
         let Some(names) = &self.client.get_ref().workloads else {
@@ -344,9 +352,9 @@ impl Tables {
 
     /// Finds mistakes in values that need no conversion.
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
-        let (client, has_own_workloads) = (self.client.get_ref(), !self.workload.is_empty());
-        if self.has_client() || has_own_workloads || !self.operation.is_empty() {
-            client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+        let (client, own_workloads) = (self.client.get_ref(), self.own_workloads());
+        if self.has_client() || !own_workloads.is_empty() || !self.operation.is_empty() {
+            client.check(self.client.span().start, &self.operation, &own_workloads)?;
         } else if let Some(node) = self.node.as_ref().filter(|it| it.get_ref().image.is_none()) {
             let why = "nothing tests the nodes; add [client] with `command = [\"PROGRAM\", …]`, or [template] with `folder`";
             ensure(self.template.folder.is_some(), node, why)?;
