@@ -1,4 +1,4 @@
-//! Control messages of `sendmsg` and `recvmsg`: passed descriptors, and the header of a datagram.
+//! Control messages of `sendmsg` and `recvmsg`: passed descriptors, credentials, and the header of a datagram.
 //!
 //! Only Linux can put a descriptor into a process. For example, a program sends descriptor 5. The supervisor takes a
 //! copy of it, which waits with the message. When the receiver calls `recvmsg`, the supervisor sends the copy to the
@@ -124,6 +124,7 @@ fn requested_controls(socket: &Socket, message: &Message) -> Vec<Control> {
 
 /// Writes the control messages that a socket has asked for, as far as they fit. Updates the header's length and flags.
 pub(super) fn write_controls(
+    supervisor: &Supervisor,
     call: &Call,
     header: &mut MsgHdr,
     socket: &Socket,
@@ -134,8 +135,14 @@ pub(super) fn write_controls(
     } else {
         header.control_length as usize
     };
+    let mut controls = requested_controls(socket, message);
+    if socket.is_on(libc::SOL_SOCKET, libc::SO_PASSCRED) {
+        let credentials = supervisor.peer_credentials(socket).as_bytes().to_vec();
+        controls.push((libc::SOL_SOCKET, libc::SCM_CREDENTIALS, credentials));
+    }
+
     let mut bytes = Vec::new();
-    for (level, kind, data) in requested_controls(socket, message) {
+    for (level, kind, data) in controls {
         let length = (HEADER + data.len()).min(room - bytes.len());
         if length < HEADER + data.len() {
             header.flags |= libc::MSG_CTRUNC;
@@ -156,6 +163,17 @@ pub(super) fn write_controls(
 }
 
 impl Supervisor {
+    /// Returns the `ucred` of the process that made the other end of a Unix socket.
+    pub(super) fn peer_credentials(&self, socket: &Socket) -> [i32; 3] {
+        match socket.peer_process {
+            Some(process) if !socket.is_internet() => {
+                let [user, group] = self.user_of(process);
+                [process, user as i32, group as i32]
+            }
+            _ => [0, -1, -1],
+        }
+    }
+
     /// Adds the control messages of a `msghdr` to a message that a socket is about to send.
     pub(super) fn add_controls(
         &mut self,
@@ -179,7 +197,7 @@ impl Supervisor {
                     }
                     continue;
                 }
-                // Linux drops these too: they are for other domains, or for receivers with `SO_PASSCRED`.
+                // Other domains ignore descriptors. A receiver with `SO_PASSCRED` gets the credentials of its peer.
                 (libc::SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => continue,
                 _ if is_unix && level != libc::SOL_SOCKET => continue,
                 (libc::IPPROTO_IP, libc::IP_TTL) | (libc::IPPROTO_IPV6, libc::IPV6_HOPLIMIT) => {

@@ -170,7 +170,7 @@ impl Supervisor {
                     }
                     header.flags |= libc::MSG_CTRUNC;
                 }
-                write_controls(call, &mut header, socket, &message)?;
+                write_controls(self, call, &mut header, socket, &message)?;
                 at.write(header)?;
                 write_sender(call, &name(socket), at)?;
             }

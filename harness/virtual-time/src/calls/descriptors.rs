@@ -1,8 +1,8 @@
 //! Descriptors. The kernel chooses their numbers, but what they stand for may be simulated here.
 //!
-//! For example, a program opens a socket and expects the lowest free number, say 5. So the kernel opens an `eventfd` in
-//! its place, which nobody ever reads. That one gets number 5. The stand-in of a Unix socket is a real Unix socket,
-//! through which [descriptors arrive](super::control).
+//! For example, a program opens an `epoll` and expects the lowest free number, say 5. So the kernel opens an `eventfd` in
+//! its place, which nobody ever reads. That one gets number 5. The stand-in of a socket is a real Unix socket, on which
+//! `lseek` fails as it should, and through which [descriptors arrive](super::control).
 
 use std::os::fd::RawFd;
 
@@ -21,7 +21,7 @@ const DATAGRAMS: u64 = libc::SOCK_DGRAM as u64;
 const PIPE_MAX: usize = 1 << 20;
 
 impl Supervisor {
-    fn is_unix(&self, object: ObjectId) -> bool {
+    pub(crate) fn is_unix(&self, object: ObjectId) -> bool {
         self.kernel
             .socket(object)
             .is_ok_and(|socket| socket.domain == libc::AF_UNIX)
@@ -45,7 +45,7 @@ impl Supervisor {
             object,
             closes_on_exec,
         };
-        if self.is_unix(object) {
+        if self.kernel.socket(object).is_ok() {
             Reply::instead(libc::SYS_socket, &[UNIX, DATAGRAMS | closing], then)
         } else {
             Reply::instead(libc::SYS_eventfd2, &[0, closing], then)

@@ -48,6 +48,7 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
         KEEPALIVE[2],
     ),
     (IPPROTO_TCP, libc::TCP_USER_TIMEOUT, NATURAL, 0),
+    (IPPROTO_IP, libc::IP_FREEBIND, Flag, 0),
     (IPPROTO_IP, libc::IP_RECVERR, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_RECVERR, Flag, 0),
     (IPPROTO_IP, libc::IP_PKTINFO, Flag, 0),
@@ -113,6 +114,13 @@ fn integer(
             },
         );
     }
+
+    // Messages do not record their sender, so only a connection has credentials.
+    let is_unix_connection = socket.domain == libc::AF_UNIX && socket.style != libc::SOCK_DGRAM;
+    if (level, name) == (SOL_SOCKET, libc::SO_PASSCRED) && is_unix_connection {
+        return Ok((Flag, 0));
+    }
+
     match INTEGERS.iter().find(|row| (row.0, row.1) == (level, name)) {
         Some((_, _, values, default)) => Ok((*values, *default)),
         None => Err(supervisor.refuse(
@@ -214,15 +222,7 @@ pub(super) fn getsockopt(
         (SOL_SOCKET, libc::SO_LINGER) => {
             ints(&[socket.linger.is_some().into(), socket.linger.unwrap_or(0)])
         }
-        (SOL_SOCKET, libc::SO_PEERCRED) => {
-            match socket.peer_process.filter(|_| !socket.is_internet()) {
-                Some(process) => {
-                    let [user, group] = supervisor.user_of(process);
-                    ints(&[process, user as i32, group as i32])
-                }
-                None => ints(&[0, -1, -1]),
-            }
-        }
+        (SOL_SOCKET, libc::SO_PEERCRED) => ints(&supervisor.peer_credentials(socket)),
         // No packet has IP options. Java and OpenSSH ask.
         (IPPROTO_IP, libc::IP_OPTIONS) if socket.is_internet() => Vec::new(),
         // The state, and zeros for the statistics.

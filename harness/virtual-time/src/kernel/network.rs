@@ -95,6 +95,8 @@ impl Network {
     /// Returns the host whose ports a connection to an address reaches. Returns `None` if no host has the address.
     pub(super) fn ports_at(&self, from: Host, address: &Address) -> Option<Host> {
         match address.ip_and_port() {
+            // Abstract Unix sockets belong to a network namespace.
+            None if matches!(address, Address::Name(_)) => Some(self.ports_of(from)),
             None => Some(NOWHERE),
             Some((ip, _)) if is_loopback(ip) => Some(self.ports_of(from)),
             Some((IpAddr::V6(_), _)) => None,
@@ -301,6 +303,24 @@ mod tests {
         // By a loopback address, a host reaches itself.
         assert!(matches!(reached(2, itself), Ok(Link::Open)));
         assert!(matches!(reached(1, itself), Ok(Link::Refused)));
+    }
+
+    #[test]
+    fn hosts_with_addresses_have_their_own_abstract_sockets() {
+        let mut kernel = Kernel::new(1);
+        let name = Address::Name(b"\0cpg".to_vec());
+        let bound = [1_u8, 2].map(|host| {
+            kernel
+                .network
+                .give_address(host.into(), [10, 0, 0, host].into());
+            let id = socket(&mut kernel, libc::SOCK_STREAM, host.into());
+            kernel.bind(id, name.clone()).unwrap();
+            Some(id)
+        });
+
+        let reached =
+            [1, 2].map(|host| kernel.receiver_at((host, &name), libc::SOCK_STREAM, &name));
+        assert_eq!(reached, bound);
     }
 
     #[test]

@@ -19,7 +19,7 @@ const EPHEMERAL: RangeInclusive<u16> = 32_768..=60_999;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Place {
     Port { host: Host, style: i32, port: u16 },
-    Name(i32, Vec<u8>),
+    Name(Host, i32, Vec<u8>),
     File(FileId),
     Netlink(u32),
 }
@@ -28,7 +28,7 @@ impl Place {
     fn new(host: Host, style: i32, address: &Address) -> Self {
         match *address {
             Address::Internet { port, .. } => Self::Port { host, style, port },
-            Address::Name(ref name) => Self::Name(style, name.clone()),
+            Address::Name(ref name) => Self::Name(host, style, name.clone()),
             Address::File { file, .. } => Self::File(file),
             Address::Netlink(port) => Self::Netlink(port),
         }
@@ -77,7 +77,9 @@ impl Kernel {
         }
         let (style, process) = (socket.style, socket.process);
         let host = self.network.ports_of(self.host_of(id));
-        if !address.is_local() && self.network.ports_at(self.host_of(id), &address) != Some(host) {
+        let needs_own_ip =
+            !address.is_local() && !socket.is_on(libc::IPPROTO_IP, libc::IP_FREEBIND);
+        if needs_own_ip && self.network.ports_at(self.host_of(id), &address) != Some(host) {
             return Err(Errno::EADDRNOTAVAIL);
         }
 

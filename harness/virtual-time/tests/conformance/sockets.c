@@ -24,7 +24,7 @@ CASE(new_sockets) {
     CALL(socketpair, AF_UNIX, SOCK_DGRAM, 0, buffer);
     CALL(socketpair, AF_INET, SOCK_STREAM, 0, buffer);
     CALL(socketpair, AF_UNIX, SOCK_STREAM, 0, BAD);
-    DIFFERS("stand-ins", 0, lseek, tcp(), 0, SEEK_CUR);
+    CALL(lseek, tcp(), 0, SEEK_CUR);
     DIFFERS("protocols", -EPROTONOSUPPORT, socket, AF_INET, SOCK_RAW, IPPROTO_ICMP);
 }
 
@@ -232,4 +232,24 @@ CASE(socket_options) {
     CALL(setsockopt, datagrams, SOL_SOCKET, SO_RCVTIMEO, TIME(0, 1000), 16);
     CALL(read, datagrams, buffer, 1);
     DIFFERS("socket-options", -ENOPROTOOPT, setsockopt, datagrams, SOL_SOCKET, SO_TIMESTAMP, INT(1), 4);
+}
+
+CASE(passed_credentials) {
+    open_pair(SOCK_STREAM);
+    CALL(setsockopt, reader, SOL_SOCKET, SO_PASSCRED, INT(1), 4);
+    CALL(write, writer, "x", 1);
+
+    struct { struct cmsghdr header; struct ucred sender; } control = {};
+    struct msghdr *message = MESSAGE(buffer, 1);
+    message->msg_control = &control, message->msg_controllen = sizeof control;
+    CALL(recvmsg, reader, message);
+    SHOW(control.header.cmsg_type);
+    SHOW(control.sender.pid == getpid() && control.sender.uid == getuid());
+}
+
+CASE(free_bind) {
+    struct sockaddr_in foreign = {AF_INET, htons(7000), {htonl(0xc0000201)}};
+    int datagrams = udp();
+    CALL(setsockopt, datagrams, IPPROTO_IP, IP_FREEBIND, INT(1), 4);
+    CALL(bind, datagrams, &foreign, sizeof foreign);
 }

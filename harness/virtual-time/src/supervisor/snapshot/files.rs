@@ -3,6 +3,7 @@
 //! The supervisor opens all of them under high numbers, and every restored process inherits them. A process then maps
 //! or duplicates those that it had, and closes the others. So descriptors that shared an offset do so again.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -35,7 +36,8 @@ pub(super) enum Source {
     Unnamed(usize),
     /// The stand-ins for simulated objects.
     Pipe,
-    Socket,
+    UnixSocket,
+    NetworkSocket,
     Counter,
     Signals(u64),
 }
@@ -60,6 +62,8 @@ pub(super) struct Unnamed {
 pub(super) struct Files {
     descriptions: Vec<Description>,
     pub(super) unnamed: Vec<Unnamed>,
+    /// The sockets through which no descriptors can arrive, each with its process and number.
+    pub(super) network_sockets: BTreeSet<(i32, i32)>,
     /// A number above all descriptors of the programs.
     floor: i32,
 }
@@ -134,7 +138,7 @@ impl Files {
             }
             _ if target.is_absolute() => Source::Path(target),
             Some(("pipe", _)) => Source::Pipe,
-            Some(("socket", _)) => Source::Socket,
+            Some(("socket", _)) => Source::UnixSocket,
             Some((_, "[eventfd]")) => Source::Counter,
             Some((_, "[signalfd]")) => Source::Signals(0),
             _ => return unsupported(format!("a program has opened {name}")),
@@ -163,6 +167,9 @@ impl Files {
             };
             let source = match self.source(&entry.path())? {
                 Source::Signals(_) => Source::Signals(field("sigmask:", 16)),
+                Source::UnixSocket if self.network_sockets.contains(&(process, number)) => {
+                    Source::NetworkSocket
+                }
                 source => source,
             };
 
@@ -188,7 +195,10 @@ impl Files {
     fn add_shared(&mut self, new: Description) -> io::Result<usize> {
         for (index, known) in self.descriptions.iter().enumerate() {
             // Nobody reads or writes these stand-ins, so one can serve for all.
-            let is_inert = matches!(new.source, Source::Counter | Source::Pipe);
+            let is_inert = matches!(
+                new.source,
+                Source::Counter | Source::Pipe | Source::NetworkSocket
+            );
             if let Some((one, other)) = known.owner.zip(new.owner)
                 && (&known.source, known.flags) == (&new.source, new.flags)
                 && (is_inert || linux::is_same_description(one, other)?)
@@ -233,7 +243,7 @@ impl Files {
                 )?,
                 Source::Pipe if flags & libc::O_ACCMODE == libc::O_RDONLY => io::pipe()?.0.into(),
                 Source::Pipe => io::pipe()?.1.into(),
-                Source::Socket => UnixDatagram::unbound()?.into(),
+                Source::UnixSocket | Source::NetworkSocket => UnixDatagram::unbound()?.into(),
                 Source::Counter => eventfd(0, EventfdFlags::CLOEXEC)?,
                 Source::Signals(mask) => linux::signal_descriptor(*mask)?,
             };

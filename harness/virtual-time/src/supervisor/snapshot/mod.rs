@@ -312,6 +312,13 @@ impl Supervisor {
             if process.root.is_some() && !process.has_ended {
                 return unsupported("a program has called chroot");
             }
+            for (number, descriptor) in &process.descriptors {
+                if self.kernel.socket(descriptor.object).is_ok() && !self.is_unix(descriptor.object)
+                {
+                    files.network_sockets.insert((*id, *number));
+                }
+            }
+
             let threads = self
                 .threads
                 .iter()
