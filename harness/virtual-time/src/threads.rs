@@ -46,6 +46,8 @@ pub enum WaitsFor {
     Descriptors(Vec<Resource>),
     /// The end of an injected delay.
     Delay,
+    /// A System V semaphore.
+    Semaphore,
 }
 
 /// The object behind a descriptor. Unix sockets have no addresses.

@@ -150,6 +150,7 @@ fn place(thread: &ThreadState, functions_max: usize) -> String {
         WaitsFor::Nothing | WaitsFor::Delay => "running".to_owned(),
         WaitsFor::Resumption => "stopped".to_owned(),
         WaitsFor::Time => "sleeping".to_owned(),
+        WaitsFor::Semaphore => "waiting for a semaphore".to_owned(),
         WaitsFor::Memory => "spinning".to_owned(),
         WaitsFor::Signal => "waiting for a signal".to_owned(),
         WaitsFor::Child => "waiting for a child process".to_owned(),

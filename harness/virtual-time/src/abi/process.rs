@@ -84,3 +84,18 @@ pub(crate) struct ChildSiginfo {
     pub(crate) user: u32,
     pub(crate) status: i32,
 }
+
+/// `struct sembuf`.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct SemBuf {
+    pub(crate) index: u16,
+    pub(crate) amount: i16,
+    flags: i16,
+}
+
+impl SemBuf {
+    pub(crate) fn has(self, flag: i32) -> bool {
+        i32::from(self.flags) & flag != 0
+    }
+}

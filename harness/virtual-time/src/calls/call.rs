@@ -78,6 +78,8 @@ impl Call {
             libc::SYS_nanosleep
                 | libc::SYS_clock_nanosleep
                 | libc::SYS_rt_sigtimedwait
+                | libc::SYS_semop
+                | libc::SYS_semtimedop
                 | libc::SYS_ppoll
                 | libc::SYS_pselect6
                 | libc::SYS_epoll_pwait

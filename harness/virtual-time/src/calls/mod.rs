@@ -34,6 +34,7 @@ mod options;
 mod poll;
 mod proc;
 mod refusals;
+mod semaphores;
 mod signals;
 mod sockets;
 mod splice;

@@ -10,7 +10,7 @@ use syscalls::Sysno;
 
 use super::{
     Call, CallResult, Handler, aio, alarms, children, data, descriptors, files, futex, inotify,
-    limits, options, poll, proc, signals, sockets, splice, status, time, timers,
+    limits, options, poll, proc, semaphores, signals, sockets, splice, status, time, timers,
 };
 use crate::arch::FSTATAT;
 use crate::supervisor::Supervisor;
@@ -189,6 +189,11 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::shmdt, Kernel),
     (Sysno::shmctl, Kernel),
     (Sysno::userfaultfd, Without(Errno::ENOSYS)),
+    // System V semaphores.
+    (Sysno::semget, answer!(semaphores::semget)),
+    (Sysno::semctl, answer!(semaphores::semctl)),
+    (Sysno::semop, answer!(semaphores::semop)),
+    (Sysno::semtimedop, answer!(semaphores::semtimedop)),
     // Randomness.
     (Sysno::getrandom, answer!(data::getrandom)),
     // Descriptors.

@@ -21,6 +21,7 @@ mod packet;
 mod pipe;
 mod ports;
 pub(crate) mod ready;
+mod semaphores;
 mod socket;
 mod stream;
 mod time;
@@ -44,6 +45,7 @@ pub(crate) use network::Network;
 pub(crate) use object_id::ObjectId;
 pub(crate) use packet::Packet;
 pub(crate) use pipe::{PipeEnd, PipeId};
+pub(crate) use semaphores::Semaphore;
 pub(crate) use socket::{BUFFER, Socket};
 pub(crate) use stream::{Link, Stream};
 pub(crate) use time::{CALL, NEVER, SECOND, Time};
@@ -151,6 +153,7 @@ pub(crate) struct Kernel {
     pub(crate) network: Network,
     pub(crate) journal: Journal,
     pub(crate) clocks: Clocks,
+    pub(crate) semaphores: semaphores::Semaphores,
     /// For each host, how much longer each sync of a file takes.
     pub(crate) sync_delays: BTreeMap<Host, Time>,
 }
@@ -170,6 +173,7 @@ impl Kernel {
             network: Network::default(),
             journal: Journal::default(),
             clocks: Clocks::default(),
+            semaphores: semaphores::Semaphores::default(),
             sync_delays: BTreeMap::new(),
         }
     }

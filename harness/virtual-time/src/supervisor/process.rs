@@ -144,6 +144,8 @@ pub(crate) enum Awaited {
     /// A change of one of these objects.
     Objects(Vec<ObjectId>),
     Futex,
+    /// A change of the set of System V semaphores with this id.
+    Semaphores(i32),
     /// A change of its memory by another thread, for which it looks again and again.
     Memory,
     /// The end of a child process.

@@ -364,6 +364,10 @@ impl Supervisor {
         for context in std::mem::take(&mut known.contexts).into_values() {
             self.kernel.release(context.signal);
         }
+        for id in self.kernel.semaphores.undo(process) {
+            self.wake_semaphore_waiters(id);
+        }
+
         self.resume_vfork_parent(process);
         self.debug_end(process, code, signal);
         let exited = (process == self.first).then_some(crate::Ending::Exited { code, signal });

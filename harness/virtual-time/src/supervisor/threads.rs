@@ -57,6 +57,7 @@ impl Supervisor {
             (Awaited::Signal, _) => WaitsFor::Signal,
             (Awaited::Child | Awaited::VforkChild(_), _) => WaitsFor::Child,
             (Awaited::Futex, _) => WaitsFor::Futex(call.map_or(0, |call| call.arguments[0])),
+            (Awaited::Semaphores(_), _) => WaitsFor::Semaphore,
             (Awaited::Memory, _) => WaitsFor::Memory,
             (Awaited::Held, _) if thread.is_throttled() => WaitsFor::Nothing,
             (Awaited::Held, _) => WaitsFor::Delay,

@@ -122,7 +122,7 @@ impl Supervisor {
     }
 
     /// Ends the waits of the threads for which a condition holds.
-    pub(super) fn end_waits(&mut self, is_selected: &dyn Fn(&Thread, &Awaited) -> bool) {
+    pub(crate) fn end_waits(&mut self, is_selected: &dyn Fn(&Thread, &Awaited) -> bool) {
         let meant = self.threads.iter().filter(|(_, thread)| {
             thread
                 .wait()

@@ -10,6 +10,7 @@
 #include "memory.c"
 #include "polling.c"
 #include "processes.c"
+#include "semaphores.c"
 #include "signals.c"
 #include "sockets.c"
 #include "time.c"

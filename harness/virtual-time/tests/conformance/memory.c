@@ -61,5 +61,4 @@ CASE(segments) {
     CALL(shmdt, at);
     CALL(shmctl, segment, IPC_RMID);
     CALL(shmctl, segment, IPC_STAT, buffer);
-    DIFFERS("unknown", -ENOSYS, semget, 7, 1);
 }
