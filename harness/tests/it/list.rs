@@ -33,6 +33,12 @@ fn every_kind_is_listed_for_people_and_for_programs() {
 }
 
 #[test]
+fn a_valid_scenario_says_what_it_shows() {
+    let ended = Place::new().run("replay four-acceptors").with(0);
+    ended.says("an even number is as safe as an odd one");
+}
+
+#[test]
 fn workloads_have_a_column_for_each_kind_of_subject() {
     let ended = list("workloads").with(0).says("\nqueue\n");
     let row = ended.out.lines().find(|it| it.starts_with("churn "));

@@ -142,11 +142,26 @@ pub(crate) fn in_scratch_folder<T>(
     })
 }
 
-/// Reads a trace from a file, or plays a scenario: a built-in one, or the script in a `.txt` file.
+/// Returns whether an argument names a scenario: a built-in one, or the script in a `.txt` file.
+fn is_scenario(path: &Path) -> bool {
+    let is_script = path.extension().is_some_and(|extension| extension == "txt");
+    is_script || (Scenario::named(&path.to_string_lossy()).is_some() && !path.exists())
+}
+
+/// Returns what a scenario shows, or `None` if the argument names no scenario.
+pub(crate) fn scenario_lesson(path: &Path) -> Option<String> {
+    if !is_scenario(path) {
+        return None;
+    }
+
+    let text = scenario::text_of(&path.to_string_lossy()).ok()?;
+    Some(Scenario::parse(&text).ok()?.about.to_owned())
+}
+
+/// Reads a trace from a file, or plays a scenario.
 pub(crate) fn read_trace(path: &Path) -> Result<Trace, Failure> {
     let name = path.to_string_lossy();
-    let is_script = path.extension().is_some_and(|extension| extension == "txt");
-    if is_script || (Scenario::named(&name).is_some() && !path.exists()) {
+    if is_scenario(path) {
         return scenario_trace(&name);
     }
 

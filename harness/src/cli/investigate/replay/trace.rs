@@ -18,7 +18,7 @@ use tribunal_report::{Fact, Report, sentences, table};
 
 use super::{Args, Comparison, of_verdict};
 use crate::cli::files::recording::TRACE_FILE;
-use crate::cli::files::traces::{Replay, is_audit, protocol_of};
+use crate::cli::files::traces::{Replay, is_audit, protocol_of, scenario_lesson};
 use crate::cli::plan::command_line;
 use crate::cli::plan::simulation::{PlanArgs, Runtime};
 use crate::cli::report::publish::Publisher;
@@ -93,11 +93,12 @@ pub(super) fn replay(
             kept(write_trace(&folder.join(TRACE_FILE), trace));
         }
         let mut report = without_failure(name, &replay, &args.accept_untested);
-        report.table = if args.report.verbose {
-            rows
-        } else {
-            Vec::new()
-        };
+        if args.report.verbose {
+            report.table = rows;
+        }
+        if let Some(lesson) = inputs.first().and_then(|path| scenario_lesson(path)) {
+            report.facts.push(Fact::new("shows", lesson));
+        }
         report
     };
 
