@@ -11,8 +11,14 @@ with optional flags. The arms take turns, so that the load of the machine affect
 A cell has the CPU-seconds until each search found a failure, `-` for a valid search, or `?` for an unknown one. It ends
 with the operations per CPU-second, of which those in a shared warm-up count once.
 
+An optional fourth field is a regular expression for the symptom of the bug, such as `processes: .*uv->closing`. Other
+failures then do not count, and `x` marks a search that found only those. Symptoms are known only at the end, so such a
+search always uses all of its time.
+
 With --count, searches continue after a failure, and a cell has the numbers of failing and of all runs for each profile.
 Runs are independent, so that is an ablation of all profiles at once. Branches of a failing run are left out.
+
+In both cases, --keep also leaves a file `runs.tsv`, with the CPU-second, seed, verdict and symptom of each run.
 """
 
 import argparse
@@ -34,9 +40,30 @@ WIDTH = 28
 
 
 @dataclass
+class Bug:
+    """A line of the list."""
+
+    name: str
+    seconds: str
+    arguments: str
+    symptom: str = ""
+
+
+@dataclass
+class Run:
+    # The CPU time of the search at the end of this run.
+    seconds: float
+    seed: int
+    answer: str
+    symptom: str
+
+
+@dataclass
 class Result:
     answer: str
+    # The CPU time until the bug was found, or else all of it.
     seconds: float
+    total_seconds: float
     operations: int
     # The number of runs by their profile, and by whether they failed.
     runs: Counter[tuple[str, bool]]
@@ -53,21 +80,31 @@ def cpu_seconds(process: int) -> float:
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK") + sum(map(cpu_seconds, children))
 
 
-def run(command: list[str], environment: dict[str, str], folder: Path, limit: float, log: Path) -> float:
-    """Runs a command, and interrupts it at a limit of CPU time. Returns the time until then."""
+def run(command: list[str], environment: dict[str, str], folder: Path, limit: float, log: Path) -> dict[float, int]:
+    """Runs a command, and interrupts it at a limit of CPU time. Returns the size of its log at each time until then."""
     with log.open("w") as output:
         child = subprocess.Popen(command, env=environment, cwd=folder, stdout=output, stderr=output)
-    used = 0.0
+    used, sizes = 0.0, {0.0: 0}
     while used < limit:
         has_ended = os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
         used = max(used, cpu_seconds(child.pid))
+        sizes[used] = log.stat().st_size
         if has_ended:
             break
         time.sleep(0.25)
 
     child.send_signal(signal.SIGINT)
     child.wait()
-    return used
+    return sizes
+
+
+def timed_runs(log: bytes, sizes: dict[float, int], symptoms: dict[int, str]) -> list[Run]:
+    runs = []
+    for line in re.finditer(rb'{"event":"run".*}', log):
+        event = json.loads(line[0])
+        seconds = next((seconds for seconds, size in sizes.items() if size >= line.end()), max(sizes))
+        runs.append(Run(seconds, event["seed"], event["answer"], symptoms.get(event["seed"], event["violated"])))
+    return runs
 
 
 def count_runs(log: str) -> Counter[tuple[str, bool]]:
@@ -82,8 +119,8 @@ def count_runs(log: str) -> Counter[tuple[str, bool]]:
     )
 
 
-def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out: Path, counts: bool) -> Result:
-    words, environment = shlex.split(os.path.expandvars(arguments)), dict(os.environ)
+def search(arm: str, bug: Bug, seed: int, limit: float, folder: Path, out: Path, counts: bool) -> Result:
+    words, environment = shlex.split(os.path.expandvars(bug.arguments)), dict(os.environ)
     if unset := re.search(r"\$\w+", " ".join(words)):
         sys.exit(f"{unset[0]} is not set; set it, or choose other lines with --only")
     while assignment := re.fullmatch(r"(\w+)=(.*)", words[0]):
@@ -93,12 +130,12 @@ def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out:
     binary, *flags = shlex.split(arm)
     command = [os.path.abspath(shutil.which(binary) or binary), "audit", *words, *flags, "--virtual-time"]
     command += ["--seeds", f"{seed}..", "--budget", "1000m", "--jobs", "1", "--shrink", "off"]
-    command += ["--message-format", "json"] if counts else ["--expect", "invalid", "--verbose"]
+    command += ["--message-format", "json"] if counts or bug.symptom else ["--expect", "invalid", "--verbose"]
     command += ["--out-dir", str(out)]
     if counts:
         environment["TRIBUNAL_LOG"] = "nemesis,guide"
     out.mkdir(parents=True, exist_ok=True)
-    seconds = run(command, environment, folder, limit, out / "log")
+    sizes = run(command, environment, folder, limit, out / "log")
 
     path = out / "latest/verdict.json"
     if not path.exists():
@@ -106,8 +143,19 @@ def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out:
     verdict = json.loads(path.read_text())
     totals = verdict["conclusion"]["totals"]
     answer = "invalid" if totals["failures"] else "valid" if 0 < totals["valid"] == totals["runs"] else "unknown"
+
+    symptoms = {seed: it["symptom"] for it in verdict["findings"] for seed in it["seeds"]}
+    runs = timed_runs((out / "log").read_bytes(), sizes, symptoms)
+    (out / "runs.tsv").write_text("".join(f"{it.seconds:.0f}\t{it.seed}\t{it.answer}\t{it.symptom}\n" for it in runs))
+
+    found = [it.seconds for it in runs if bug.symptom and it.answer == "invalid" and re.search(bug.symptom, it.symptom)]
+    if bug.symptom and answer == "invalid" and not found:
+        answer = "other"
+
     shared = verdict.get("search", {}).get("shared_operations", 0)
-    return Result(answer, seconds, sum(totals["operations"].values()) - shared, count_runs((out / "log").read_text()))
+    operations = sum(totals["operations"].values()) - shared
+    profiles = count_runs((out / "log").read_text() if counts else "")
+    return Result(answer, min(found, default=max(sizes)), max(sizes), operations, profiles)
 
 
 def cell(results: list[Result]) -> str:
@@ -115,8 +163,8 @@ def cell(results: list[Result]) -> str:
         names = sorted({name for name, _ in runs})
         return " |" + ",".join(f" {it} {runs[it, True]}/{runs[it, True] + runs[it, False]}" for it in names)
 
-    marks = [{"invalid": f"{it.seconds:.0f}", "valid": "-", "unknown": "?"}[it.answer] for it in results]
-    rate = sum(it.operations for it in results) / sum(it.seconds for it in results)
+    marks = [{"invalid": f"{it.seconds:.0f}", "other": "x", "valid": "-", "unknown": "?"}[it.answer] for it in results]
+    rate = sum(it.operations for it in results) / sum(it.total_seconds for it in results)
     return f"{' '.join(marks)} ({rate:.0f}/s)"
 
 
@@ -137,19 +185,19 @@ def main() -> None:
 
     lines = [line.split("\t") for line in args.list.read_text().splitlines() if line and not line.startswith("#")]
     lines = [line for line in lines if re.search(args.only, line[0])]
-    if not lines or any(len(line) != 3 for line in lines):
-        parser.error("expected at least one line, each with three fields that tabs separate")
+    if not lines or any(len(line) not in (3, 4) for line in lines):
+        parser.error("expected at least one line, each with three or four fields that tabs separate")
 
     show("", [arm[2 - WIDTH :] for arm in args.arms])
     totals: list[list[Result]] = [[] for _ in args.arms]
-    for name, seconds, arguments in lines:
+    for bug in (Bug(*line) for line in lines):
         for seed in args.seeds:
             for index, arm in enumerate(args.arms):
                 with tempfile.TemporaryDirectory() as scratch:
-                    out = (args.keep or Path(scratch)).absolute() / f"{name}-{seed}-{index}"
-                    limit = args.seconds or float(seconds)
-                    totals[index].append(search(arm, arguments, seed, limit, args.list.parent, out, args.count))
-        show(name, [cell(results[-len(args.seeds) :]) for results in totals])
+                    out = (args.keep or Path(scratch)).absolute() / f"{bug.name}-{seed}-{index}"
+                    limit = args.seconds or float(bug.seconds)
+                    totals[index].append(search(arm, bug, seed, limit, args.list.parent, out, args.count))
+        show(bug.name, [cell(results[-len(args.seeds) :]) for results in totals])
 
     if args.count:
         show("all", [cell(results) for results in totals])
