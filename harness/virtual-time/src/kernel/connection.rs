@@ -84,7 +84,7 @@ impl Kernel {
     /// Finds the Unix socket that a socket reaches at an address.
     pub(crate) fn local_receiver(&self, id: ObjectId, to: &Address) -> Result<ObjectId, Errno> {
         let style = self.socket(id)?.style;
-        let receiver = self.receiver_at((NOWHERE, &Address::UNNAMED), style, to);
+        let receiver = self.receiver_at((self.host_of(id), &Address::UNNAMED), style, to);
         let receiver = receiver.ok_or(Errno::ECONNREFUSED)?;
         if self.socket(receiver)?.style != style {
             return Err(Errno::EPROTOTYPE);

@@ -315,12 +315,13 @@ mod tests {
                 .give_address(host.into(), [10, 0, 0, host].into());
             let id = socket(&mut kernel, libc::SOCK_STREAM, host.into());
             kernel.bind(id, name.clone()).unwrap();
-            Some(id)
+            id
         });
 
-        let reached =
-            [1, 2].map(|host| kernel.receiver_at((host, &name), libc::SOCK_STREAM, &name));
-        assert_eq!(reached, bound);
+        assert_eq!(
+            bound.map(|id| kernel.local_receiver(id, &name)),
+            bound.map(Ok)
+        );
     }
 
     #[test]
