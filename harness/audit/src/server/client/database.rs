@@ -46,6 +46,9 @@ pub(crate) struct Options {
     pub(crate) isolation: Option<SqlIsolation>,
     /// The address of the node beside the client, if that is a server of the database.
     pub(crate) node_address: Option<String>,
+    /// The addresses of nodes that are not members at first, and so do not get the table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) spares: Vec<String>,
     /// The client's number, which spreads clients over the servers.
     pub(crate) number: usize,
     /// The file to which SQL statements are appended.

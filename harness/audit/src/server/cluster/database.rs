@@ -116,6 +116,7 @@ impl Cluster {
     /// Returns the options for the client beside a node.
     pub(super) fn database_options(&self, node: NodeId, task: Task) -> Options {
         let address = self.client_vars(node).database_address(node);
+        let spares = self.plan.settings.first_spares();
         let is_logged = matches!(task, Task::Operations | Task::Create);
         Options {
             task,
@@ -123,6 +124,10 @@ impl Cluster {
             seed: self.seed,
             isolation: self.plan.sql_isolation,
             node_address: address.map(|it| it.0),
+            spares: spares
+                .iter()
+                .filter_map(|it| Some(self.client_vars(it).database_address(it)?.0))
+                .collect(),
             number: 0,
             statement_log: is_logged
                 .then(|| self.folder.join(statement_log::FILE).display().to_string()),

@@ -77,14 +77,15 @@ impl Setup<'_> {
     /// Checks that every server has the table and its rows, and that replicas accept the transactions.
     pub(super) fn check_servers(&self) -> Result<(), SetupError> {
         let target = self.dialect.target;
-        for address in &target.url.addresses {
+        let is_member = |address: &&String| !target.options.spares.contains(address);
+        for address in target.url.addresses.iter().filter(is_member) {
             self.check_server(&target.url, address)?.close();
         }
 
         let Some(url) = &target.replica else {
             return Ok(());
         };
-        for address in &url.addresses {
+        for address in url.addresses.iter().filter(is_member) {
             let mut connection = self.check_server(url, address)?;
             if self.dialect.has("begin") {
                 let read = statements_of(self.dialect.workload())[0];
