@@ -197,8 +197,10 @@ impl Judge<'_> {
             && run.hang.is_none()
             && !self.needs_operator()
             && !run.log_lengths.has_shrunk();
-        let waited_us = if is_complete {
+        let wait_us = if is_complete {
+            let end_us = run.log_lengths.end_us();
             run.output_waited_us
+                .map(|waited_us| end_us.saturating_sub(waited_us)..end_us)
         } else {
             None
         };
@@ -208,7 +210,7 @@ impl Judge<'_> {
             properties,
             &Output::new(properties, lines, shutdown),
             history,
-            waited_us,
+            wait_us.as_ref(),
         );
         judged
     }

@@ -1,9 +1,11 @@
 //! Checks that each acknowledged operation has a line with its key.
 //!
 //! A missing line is a violation only if the run has waited for it, and the pattern has found the line of some other
-//! operation. Otherwise the pattern may be wrong, and the verdict is unknown.
+//! operation. Otherwise the pattern may be wrong, and the verdict is unknown. It is also unknown if the workers were
+//! still working through a backlog.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Omission;
@@ -16,7 +18,10 @@ use crate::config::tables::output::{AtLeastOnce, OperationPart};
 use crate::ending::invalid;
 use crate::output::shown;
 
-const ADVICE: &str = "If the work takes longer, raise `eventually_ms`. A worker must flush its line before it acknowledges a job.";
+const ADVICE: &str = "If the work takes longer, raise `eventually_ms` or lower --rate. A worker must flush its line before it acknowledges a job.";
+
+/// Workers have a backlog if they finish new jobs in each of this many parts of the wait.
+const BACKLOG_PARTS: u64 = 4;
 
 /// An operation, and the key that its line must have.
 type Keyed = (Operation, String);
@@ -99,12 +104,21 @@ fn unpadded(key: String, expected: &BTreeSet<String>) -> String {
     }
 }
 
-/// Judges the property. `waited_us` is the time after the faults for which the output is complete, if that was long enough.
+/// Returns whether jobs were finished throughout the wait. A few late retries do not count as a backlog.
+fn has_backlog(finished_us: impl Iterator<Item = u64>, wait_us: &Range<u64>) -> bool {
+    let part_us = (wait_us.end - wait_us.start).div_ceil(BACKLOG_PARTS);
+    let parts = finished_us
+        .filter(|at| wait_us.contains(at))
+        .map(|at| (at - wait_us.start) / part_us);
+    BTreeSet::from_iter(parts).len() as u64 == BACKLOG_PARTS
+}
+
+/// Judges the property. `wait_us` is the time after the faults for which the output is complete, if that was long enough.
 pub(crate) fn check(
     property: &AtLeastOnce,
     output: &Output<'_>,
     history: &History,
-    waited_us: Option<u64>,
+    wait_us: Option<&Range<u64>>,
 ) -> Checked {
     let AtLeastOnce {
         name,
@@ -119,11 +133,13 @@ pub(crate) fn check(
     };
 
     let expected = BTreeSet::from_iter(acknowledged.iter().map(|it| it.1.clone()));
-    let mut printed = BTreeSet::new();
+    let mut printed = BTreeMap::new();
     let mut workers = BTreeSet::new();
     for line in &output.lines {
         for key in line.keys(pattern) {
-            printed.insert(unpadded(key, &expected));
+            printed
+                .entry(unpadded(key, &expected))
+                .or_insert(line.at_us);
             workers.insert(line.node);
         }
     }
@@ -131,7 +147,7 @@ pub(crate) fn check(
     let count = acknowledged.len() as u64;
     let (done, mut missing): (Vec<_>, Vec<_>) = acknowledged
         .into_iter()
-        .partition(|it| printed.contains(&it.1));
+        .partition(|it| printed.contains_key(&it.1));
     if missing.is_empty() {
         if count > 1 && expected.len() == 1 {
             return unknown(&format!(
@@ -146,7 +162,7 @@ pub(crate) fn check(
             }),
         };
     }
-    let Some(waited_us) = waited_us else {
+    let Some(wait_us) = wait_us else {
         return unknown("lines are missing, but the run or a log was cut short");
     };
 
@@ -163,7 +179,14 @@ pub(crate) fn check(
             "no line matched '{pattern}' with the key of any `{operation}`; check the pattern, and that the workers run and flush their output"
         ));
     }
+    if has_backlog(done.iter().map(|it| printed[&it.1]), wait_us) {
+        return unknown(&format!(
+            "the workers were still busy at the end, with {} of {count} jobs left; lower --rate, or raise `eventually_ms`",
+            missing.len()
+        ));
+    }
 
+    let waited_us = wait_us.end - wait_us.start;
     let verdict = property.violation(history, missing, workers.into_iter().collect(), waited_us);
     Checked {
         count,

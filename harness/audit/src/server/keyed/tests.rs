@@ -54,15 +54,10 @@ fn only_acknowledged_operations_need_a_line() {
     });
     let history = history_of(events.collect());
     let properties = properties();
-    let check = |index: usize, log, shutdown, waited_us| {
+    let check = |index: usize, log, shutdown, wait_us| {
         let [log, shutdown] = [log, shutdown].map(lines);
         let output = Output::new(&properties, &log, &shutdown);
-        at_least_once::check(
-            &properties.at_least_once[index],
-            &output,
-            &history,
-            waited_us,
-        )
+        at_least_once::check(&properties.at_least_once[index], &output, &history, wait_us)
     };
 
     for (index, log, shutdown, expected) in [
@@ -75,14 +70,15 @@ fn only_acknowledged_operations_need_a_line() {
         (2, "1 done 1, 1 done 2", "", Unknown),
     ] {
         assert_eq!(
-            answer(check(index, log, shutdown, Some(1))),
+            answer(check(index, log, shutdown, Some(&(0..1)))),
             expected,
             "{log}"
         );
     }
     assert_eq!(answer(check(0, "1 done 1", "", None)), Unknown);
 
-    let incident = Incident::of(&check(0, "1 done 1", "", Some(1)).objection.unwrap()).unwrap();
+    let incident =
+        Incident::of(&check(0, "1 done 1", "", Some(&(0..1))).objection.unwrap()).unwrap();
     assert_eq!((incident.at_us, incident.operations), (2, vec![2]));
 }
 
