@@ -78,10 +78,43 @@ impl ValueProbe {
                 .count()
                 >= self.readers
         };
+
+        // The first writes may come before the cluster has a leader.
         (1..)
             .zip(SIZES)
+            .skip_while(|it| !is_seen(it))
             .take_while(is_seen)
             .last()
             .map_or(0, |it| it.1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::judge::history_of;
+    use tribunal_histories::{EventRecord, Process};
+
+    use super::*;
+
+    #[test]
+    fn the_limit_is_at_the_first_failure_after_a_success() {
+        let read = |index: usize| {
+            [
+                (Kind::Invoke, Value::Nil),
+                (Kind::Ok, padded(index as i64 + 1, SIZES[index])),
+            ]
+            .map(|(kind, value)| {
+                EventRecord::new(Process::Client(0), kind, "read", Value::Nil, value)
+            })
+        };
+        let probe = ValueProbe {
+            write: "write",
+            key: Value::Nil,
+            readers: 1,
+        };
+        assert_eq!(
+            probe.largest(&history_of([read(1), read(3)].concat())),
+            SIZES[1]
+        );
     }
 }
