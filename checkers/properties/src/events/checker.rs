@@ -250,7 +250,16 @@ impl EventChecker {
         let Some(family) = self.family.as_mut().filter(|_| !self.has_error) else {
             return Ok(());
         };
-        let result = family.settle(&mut self.details.0.cx, time);
+        let Details { cx, nodes, .. } = &mut self.details.0;
+        let mut result = family.settle(cx, time);
+
+        // A quorum also seems to be missing if its members are not instrumented.
+        if let Err(problem) = &mut result {
+            let silent = NodeSet::from_iter(NodeId::all(nodes.len())).without(self.active);
+            if !silent.is_empty() {
+                problem.sentence += &format!("; there are no events of {} yet", cx.list(silent));
+            }
+        }
         self.conclude(result, None)
     }
 
