@@ -38,6 +38,10 @@ from pathlib import Path
 
 WIDTH = 28
 
+# Seconds between two measurements. Each reads /proc for every thread, so a long search is measured less often.
+SHORT_INTERVAL, LONG_INTERVAL = 0.25, 2.0
+SHORT_SEARCH = 20
+
 
 @dataclass
 class Bug:
@@ -91,7 +95,7 @@ def run(command: list[str], environment: dict[str, str], folder: Path, limit: fl
         sizes[used] = log.stat().st_size
         if has_ended:
             break
-        time.sleep(0.25)
+        time.sleep(SHORT_INTERVAL if used < SHORT_SEARCH else LONG_INTERVAL)
 
     child.send_signal(signal.SIGINT)
     child.wait()
