@@ -169,5 +169,5 @@ def stop() -> bool:
 
 
 BUGS = {"lost-write": lost_write, "killed-truncation": killed_truncation, "stop": stop}
-if missing := [name for name in sys.argv[1:] or BUGS if not BUGS[name]()]:
+if __name__ == "__main__" and (missing := [name for name in sys.argv[1:] or BUGS if not BUGS[name]()]):
     sys.exit(f"not reproduced: {', '.join(missing)}")
