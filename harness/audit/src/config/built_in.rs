@@ -13,6 +13,58 @@ use include_dir::{Dir, include_dir};
 /// All files of the subjects, and some others that are not unpacked.
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/subjects");
 
+/// Each server, with what its subjects test.
+pub const SERVERS: &[(&str, &str)] = &[
+    (
+        "ceph",
+        "Reads and writes keys on three monitors, and checks Paxos safety on their stores.",
+    ),
+    (
+        "dqlite",
+        "Appends to lists on three nodes, and checks Raft log matching on their files.",
+    ),
+    (
+        "etcd",
+        "Checks that keys on three members are linearizable, and Raft's properties on their logs.",
+    ),
+    (
+        "mariadb",
+        "Checks the isolation of transactions on one server, or the durability of a Galera cluster.",
+    ),
+    (
+        "nats",
+        "Checks that a JetStream stream with three replicas loses and reorders no messages.",
+    ),
+    (
+        "openbao",
+        "Reads and writes secrets on three nodes with integrated storage, and compares their databases.",
+    ),
+    (
+        "ovsdb",
+        "Reads and writes keys on three servers, and checks Raft's properties on their database files.",
+    ),
+    (
+        "postgres",
+        "Checks the isolation of transactions on one server, or failovers under Patroni.",
+    ),
+    (
+        "pysyncobj",
+        "Runs a small store on the library, and checks linearizability and Raft's properties.",
+    ),
+    (
+        "redis",
+        "Checks that a set keeps its elements through restarts or, in the variants, through failovers.",
+    ),
+    (
+        "sqlite",
+        "Adds to a set from several processes that share one database in WAL mode.",
+    ),
+    (
+        "zookeeper",
+        "Checks that keys on three servers are linearizable, and ZAB's properties on their logs.",
+    ),
+];
+
 /// For each subject, a line with its name, its file, and the parameter in which it differs from others with the same
 /// file. The server's name without a suffix stands for the strongest promise.
 const SUBJECTS: &str = "\
@@ -102,7 +154,7 @@ pub fn names() -> Vec<&'static str> {
 /// `redis/anything`.
 pub fn is_named(name: &str) -> bool {
     let server = name.split('/').next();
-    subjects().any(|(other, ..)| Some(other) == server)
+    SERVERS.iter().any(|(other, _)| Some(*other) == server)
 }
 
 /// Returns the text of the file with the patterns for a subject's logs: its `patterns.toml`, or else its own file.

@@ -154,7 +154,7 @@ pub const SECTIONS: &[Section] = &[
     },
     Section {
         name: "bugs",
-        about: "Planted bugs, each of which was once a bug of a real system (--bugs). Separate several with commas.",
+        about: "Planted bugs, from real systems and papers or derived by us (--bugs). Separate several with commas.",
         entries: bugs,
     },
     Section {
@@ -272,14 +272,12 @@ fn known_protocols() -> Vec<Entry> {
 
 fn servers() -> Vec<Entry> {
     let names = built_in::names();
-    let entry = |server: &&str| {
+    let entry = |(server, about): &(&str, &str)| {
         let prefix = format!("{server}/");
         let variants = names.iter().filter(|name| name.starts_with(&prefix));
-        Entry::new(*server, format!("Run it with `tribunal audit {server}`."))
-            .with("variants", variants)
+        Entry::new(*server, *about).with("variants", variants)
     };
-    let servers = names.iter().filter(|name| !name.contains('/'));
-    servers.map(entry).collect()
+    built_in::SERVERS.iter().map(entry).collect()
 }
 
 fn workloads(system: System, messages: fn(&workload::Entry) -> Vec<&'static str>) -> Vec<Entry> {
@@ -367,7 +365,7 @@ fn operation(shape: &Shape) -> String {
     text
 }
 
-fn properties() -> Vec<Entry> {
+pub(super) fn properties() -> Vec<Entry> {
     let of = |protocol: &Protocol| properties_for(protocol.name).unwrap_or_default().iter();
     let name = |info: &PropertyInfo| (info.id, info.name);
     let entry = |info: &PropertyInfo| {

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use super::catalogue::{Entry, Fact, SECTIONS, Section};
+use super::catalogue::{Entry, Fact, SECTIONS, Section, properties};
 use crate::cli::EXIT_CODES;
 
 /// Returns the page with everything that users can choose from.
@@ -18,7 +18,7 @@ pub fn markdown() -> String {
         let _ = writeln!(page, "- [{0}](#{0})", section.name);
     }
 
-    page.push_str("- [exit codes](#exit-codes)\n");
+    page.push_str("- [properties](#properties)\n- [exit codes](#exit-codes)\n");
     let mut earlier = Vec::new();
     for section in sections() {
         let _ = writeln!(page, "\n## {}\n\n{}", section.name, section.about);
@@ -29,6 +29,7 @@ pub fn markdown() -> String {
         }
     }
 
+    property_table(&mut page);
     exit_codes(&mut page);
     page
 }
@@ -72,6 +73,19 @@ fn write_entry(page: &mut String, entry: &Entry) {
                 let _ = writeln!(page, "- {}: {}", fact.label, texts.join(", "));
             }
         }
+    }
+}
+
+/// Writes the properties of protocols, with the codes by which reports name them.
+fn property_table(page: &mut String) {
+    page.push_str(
+        "\n## properties\n\nReports and --properties use these codes and names. `tribunal list properties PROTOCOL` \
+         gives the source of each.\n\n| code | name | statement |\n|---|---|---|\n",
+    );
+    for entry in properties() {
+        let code = entry.id.unwrap_or_default();
+        let statement = entry.about.replace('|', "\\|");
+        let _ = writeln!(page, "| {code} | {} | {statement} |", entry.name);
     }
 }
 
