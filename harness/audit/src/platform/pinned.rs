@@ -3,7 +3,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
 /// The number of users of each processor.
 static USERS: Mutex<Vec<usize>> = Mutex::new(Vec::new());
@@ -27,9 +27,12 @@ impl Pinned {
         });
         let mut users = users();
         users.resize(CpuSet::MAX_CPU, 0);
-        // Other processes of this program begin with another processor.
-        let turn = std::process::id() as usize;
-        let processor = allowed.min_by_key(|processor| (users[*processor], (processor + turn) % 2));
+
+        // Only the scheduler knows where other commands run, so its choice breaks ties.
+        let has_choice = before.is_some_and(|allowed| allowed.count() > 1);
+        let current = has_choice.then(sched_getcpu);
+        let processor =
+            allowed.min_by_key(|&processor| (users[processor], Some(processor) < current));
         if let Some(processor) = processor {
             users[processor] += 1;
             let mut one = CpuSet::new();
