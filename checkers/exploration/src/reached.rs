@@ -13,7 +13,8 @@ use tribunal_histories::{
 /// The bits of a [`Reached`]. From `LEADERS_SHIFT` on, there is one for each number of leaders.
 const WRITE: u64 = 1;
 const READ_AFTER_WRITE: u64 = 2;
-const LEADERS_SHIFT: u32 = 2;
+const SERVED_AFTER_FAILOVER: u64 = 4;
+const LEADERS_SHIFT: u32 = 3;
 
 /// The operations and micro-operations that write, and those that read.
 const WRITES: [&str; 10] = [
@@ -40,6 +41,8 @@ pub struct Reached {
     pub write: bool,
     /// True if a read succeeded that began after a write of its key had completed.
     pub read_after_write: bool,
+    /// True if an operation succeeded that began after a second node had become leader.
+    pub served_after_failover: bool,
 }
 
 impl Reached {
@@ -48,6 +51,7 @@ impl Reached {
             leaders: (bits >> LEADERS_SHIFT).checked_ilog2().unwrap_or(0),
             write: bits & WRITE != 0,
             read_after_write: bits & READ_AFTER_WRITE != 0,
+            served_after_failover: bits & SERVED_AFTER_FAILOVER != 0,
         }
     }
 
@@ -56,6 +60,7 @@ impl Reached {
         self.leaders = self.leaders.max(other.leaders);
         self.write |= other.write;
         self.read_after_write |= other.read_after_write;
+        self.served_after_failover |= other.served_after_failover;
     }
 }
 
@@ -74,6 +79,9 @@ pub(super) struct Milestones {
     /// The clients that are reading one of those keys.
     readers: u64,
     has_read: bool,
+    /// The clients whose operation began after a second node had become leader.
+    after_failover: u64,
+    has_served_after_failover: bool,
 }
 
 impl Milestones {
@@ -94,11 +102,16 @@ impl Milestones {
 
         if event.kind == Kind::Invoke {
             self.bypassing |= client;
+            if self.leaders.len() > 1 {
+                self.after_failover |= client;
+            }
+
             self.readers &= !client;
             if keys(event, &READS).any(|key| self.written.contains(&Some(key))) {
                 self.readers |= client;
             }
         } else if event.kind == Kind::Ok {
+            self.has_served_after_failover |= self.after_failover & client != 0;
             self.has_read |= self.readers & client != 0;
             for key in keys(event, &WRITES) {
                 self.has_successor |= self.bypassing & client != 0;
@@ -115,13 +128,15 @@ impl Milestones {
 
     /// Returns bits whose union over all paths is a [`Reached`].
     pub(super) fn bits(&self) -> u64 {
-        let leaders = match self.first_leader {
-            Some(_) => 1 + u32::from(self.has_successor),
-            None => self.leaders.len() as u32,
+        let (leaders, has_served) = match self.first_leader {
+            Some(_) => (1 + u32::from(self.has_successor), self.has_successor),
+            None => (self.leaders.len() as u32, self.has_served_after_failover),
         };
+
+        let served = if has_served { SERVED_AFTER_FAILOVER } else { 0 };
         let write = if self.written[0].is_some() { WRITE } else { 0 };
         let read = if self.has_read { READ_AFTER_WRITE } else { 0 };
-        1_u64.unbounded_shl(LEADERS_SHIFT + leaders) | write | read
+        1_u64.unbounded_shl(LEADERS_SHIFT + leaders) | write | read | served
     }
 }
 

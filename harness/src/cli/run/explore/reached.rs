@@ -53,10 +53,16 @@ pub(super) fn unread_write(budget: &Budget, reached: Reached) -> Option<Doubt> {
     })
 }
 
-/// Returns a doubt if a program that elects a leader never elected another.
-pub(super) fn single_leader(reached: Reached) -> Option<Doubt> {
-    let why = "no second leader was reached; if the program can fail over, allow more time (--budget), or give the steps to one (--begin)";
-    (reached.leaders < 2).then(|| unmet(Obligation::Leader, why))
+/// Returns a doubt if a program that elects a leader never worked under another.
+pub(super) fn no_failover(reached: Reached) -> Option<Doubt> {
+    let why = if reached.leaders < 2 {
+        "no second leader was reached; if the program can fail over, allow more time (--budget), or give the steps to one (--begin)"
+    } else if !reached.served_after_failover {
+        "no operation succeeded after a change of leader; allow more time (--budget), or test liveness with `tribunal audit maelstrom`"
+    } else {
+        return None;
+    };
+    Some(unmet(Obligation::Leader, why))
 }
 
 fn unmet(obligation: Obligation, why: &str) -> Doubt {
@@ -67,6 +73,16 @@ fn unmet(obligation: Obligation, why: &str) -> Doubt {
 mod tests {
     use super::*;
     use crate::cli::run::explore::Args;
+
+    #[test]
+    fn a_second_leader_must_also_serve_a_client() {
+        let mut reached = Reached::default();
+        reached.leaders = 2;
+        assert!(no_failover(reached).is_some());
+
+        reached.served_after_failover = true;
+        assert!(no_failover(reached).is_none());
+    }
 
     #[test]
     fn a_read_is_required_only_where_it_can_follow_a_write() {

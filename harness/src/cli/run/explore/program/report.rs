@@ -69,6 +69,9 @@ pub(super) fn finish(
         report
             .facts
             .extend(scope(args, workload, searches, &statistics));
+        report
+            .facts
+            .extend(untested(args, workload, &results.sample));
     }
 
     let trace = counterexample.or(doubtful.map(|(trace, _)| trace));
@@ -139,7 +142,7 @@ fn missing(args: &Args, results: &Results) -> Vec<Doubt> {
         .iter()
         .for_each(|it| furthest.add(it.searched.details.reached));
     if results.expects_failover {
-        doubts.extend(reached::single_leader(furthest));
+        doubts.extend(reached::no_failover(furthest));
     }
     doubts
 }
@@ -287,6 +290,18 @@ fn scope(args: &Args, workload: &str, searches: &[Attempt], statistics: &Statist
         ));
     }
     facts
+}
+
+/// Names the kinds of runs that a user may expect, but has not asked for.
+fn untested(args: &Args, workload: &str, sample: &Sample) -> Option<Fact> {
+    let mut lines = Vec::new();
+    if args.bounds.crashes == 0 {
+        lines.push("restarts, and so durability (--crashes 1)");
+    }
+    if sample.runs == 0 && !Operations::of(workload).templates.is_empty() {
+        lines.push("longer random runs beyond these bounds (--deep-states 20)");
+    }
+    (!lines.is_empty()).then(|| Fact::new("untested", lines.join("\n")))
 }
 
 fn assumptions(args: &Args, searches: &[Attempt]) -> Vec<String> {
