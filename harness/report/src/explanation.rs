@@ -153,6 +153,10 @@ impl<'a> Explanation<'a> {
                 "If the system promises a weaker isolation level, select it with `--level`."
                     .to_owned(),
             );
+            if !finding.faults().is_empty() {
+                let advice = "Commits that a fault has undone also look like this. Try `--faults none` before you lower the level.";
+                explanation.reasons.push(advice.to_owned());
+            }
         }
         explanation.reasons.extend(replay_warning(finding));
         explanation

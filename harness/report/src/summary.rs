@@ -201,7 +201,16 @@ pub fn divergence(divergence: &Divergence, advice: &str) -> Vec<Fact> {
 
 fn held(conclusion: &Conclusion) -> String {
     let subjects = &conclusion.subjects;
-    let (mut text, liveness) = match &conclusion.plain_checkers()[..] {
+    let mut checkers = conclusion.plain_checkers();
+    if !checkers.is_empty()
+        && subjects
+            .iter()
+            .any(|it| !checkers.contains(&it.workload().model))
+    {
+        checkers.push("linearizability");
+    }
+
+    let (mut text, liveness) = match &checkers[..] {
         [] => ("linearizable".to_owned(), " and live"),
         checkers => (
             format!("no violation of {}", checkers.join(", ")),

@@ -18,7 +18,7 @@ const WITHOUT_RESULT: [&str; 5] = ["acquire", "release", "lock", "unlock", "dele
 /// Describes what a client asked for.
 pub fn asked(history: &History, operation: &Operation) -> String {
     let input = history.value(operation.input);
-    if let Some(steps) = steps(&input) {
+    if let Some(steps) = steps_with(&input, requested_step) {
         return steps;
     }
     let parts = [
@@ -63,7 +63,12 @@ pub(super) fn answered(history: &History, operation: &Operation) -> String {
             "ok".to_owned()
         }
         Outcome::Ok if history.value(operation.input).is_nil() => brief(&output, WORDS_MAX),
-        Outcome::Ok if output.is_nil() || operation.output == operation.input => "ok".to_owned(),
+        Outcome::Ok
+            if output.is_nil()
+                || operation.output == operation.input && !is_transaction(history, operation) =>
+        {
+            "ok".to_owned()
+        }
         Outcome::Ok => steps(&output)
             .unwrap_or_else(|| format!("ok: {}", shortened(&plain(&output), STEP_MAX))),
     }
@@ -82,11 +87,17 @@ pub fn whole(history: &History, operation: &Operation) -> String {
 
 /// Returns whether the result of an operation repeats its request, with the values that were read filled in.
 pub(super) fn is_transaction(history: &History, operation: &Operation) -> bool {
-    operation.output != operation.input && steps(&history.value(operation.output)).is_some()
+    let is_new =
+        |result| operation.output != operation.input || result != asked(history, operation);
+    steps(&history.value(operation.output)).is_some_and(is_new)
 }
 
 /// Describes the steps of a transaction. Returns `None` if the value is not one.
 fn steps(transaction: &Value) -> Option<String> {
+    steps_with(transaction, step)
+}
+
+fn steps_with(transaction: &Value, describe: fn(&Value) -> String) -> Option<String> {
     let Value::List(items) = transaction else {
         return None;
     };
@@ -95,8 +106,18 @@ fn steps(transaction: &Value) -> Option<String> {
         parts.is_some_and(|parts| parts.len() == 3 && parts[0].as_name().is_some())
     };
     let is_one = !items.is_empty() && items.iter().all(is_step);
-    let texts = || items.iter().map(step).collect::<Vec<_>>();
+    let texts = || items.iter().map(describe).collect::<Vec<_>>();
     is_one.then(|| shortened(&texts().join(", "), WORDS_MAX))
+}
+
+/// Describes a step that has not run yet, so that a read has no result: `r x`.
+fn requested_step(requested: &Value) -> String {
+    match requested.as_items() {
+        Some([function, key, Value::Nil]) if matches!(function.as_name(), Some("r" | "read")) => {
+            shortened(&format!("{} {}", plain(function), plain(key)), STEP_MAX)
+        }
+        _ => step(requested),
+    }
 }
 
 /// Describes a step of a transaction: `append x 5`, `r x → [… 4 5 6]`.

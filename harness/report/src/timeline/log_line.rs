@@ -86,7 +86,10 @@ fn without_timestamp(line: &str) -> Option<String> {
             .filter(|it| it.starts_with(char::is_numeric));
         rest = number.map_or(rest, |it| it.trim_start_matches(char::is_numeric));
     }
-    let rest = rest.strip_prefix('Z').unwrap_or(rest);
+    let rest = rest
+        .strip_prefix('Z')
+        .or(rest.strip_prefix(" UTC"))
+        .unwrap_or(rest);
     let message = rest
         .trim_start_matches([']', '"', '|', ':', ',', ';'])
         .trim_start();
@@ -108,6 +111,7 @@ mod tests {
             ),
             ("7:M 15 Jan 2027 08:00:01.250 * Failover", "* Failover"),
             ("2027-01-15T08:00:01Z voted", "voted"),
+            ("2027-01-15 08:00:01.250 UTC [78] LOG", "[78] LOG"),
             (
                 "2027-01-15T08:00:10Z|00071|WARN|not loading",
                 "00071|WARN|not loading",

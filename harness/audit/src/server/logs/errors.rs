@@ -46,6 +46,14 @@ pub(crate) fn error_lines(
     errors
 }
 
+/// The beginnings of lines in a Python traceback that mention an error, but do not report one.
+const TRACEBACK_LINES: [&str; 4] = [
+    "During handling of",
+    "The above exception",
+    "  File \"",
+    "    raise ",
+];
+
 /// Returns the severity of a line that reports an error. The first word that names a level decides.
 fn severity(line: &str) -> Option<Severity> {
     // glog begins with the level and the date: `E0115 08:00:01`.
@@ -56,6 +64,10 @@ fn severity(line: &str) -> Option<Severity> {
             b'I' => return None,
             _ => {}
         }
+    }
+
+    if TRACEBACK_LINES.iter().any(|start| line.starts_with(start)) {
+        return None;
     }
 
     let line = line.to_ascii_lowercase();
@@ -105,6 +117,7 @@ mod tests {
             (r#"{"level":"warn","error":"EOF"}"#, Some(Severity::Other)),
             ("INFO recovered without error", None),
             ("0 errors", None),
+            ("    raise OSError(why)", None),
         ] {
             assert_eq!(severity(line), expected, "{line}");
         }
