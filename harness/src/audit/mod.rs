@@ -162,7 +162,7 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Makes this many runs. Unlike a [`budget`](Self::budget), that gives the same result on every machine.
+    /// Makes this many runs. Unlike a [`budget`](Self::budget), that does not depend on the machine's speed or load.
     pub fn runs(mut self, count: u64) -> Self {
         self.settings.runs = Some(count);
         self

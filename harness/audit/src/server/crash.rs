@@ -204,6 +204,9 @@ impl Crash {
 
     pub(crate) fn verdict(&self) -> Verdict {
         let rule = match self.occasion {
+            Occasion::Running(_) if !self.is_defect() => {
+                "No fault killed it, so it should have kept running. If it relies on a supervisor, set `restart`."
+            }
             Occasion::Running(_) => "No fault killed it, so it should have kept running.",
             Occasion::Stop(_) | Occasion::Shutdown(_) => {
                 "After its stop signal, a node may exit with any code, but must not crash."

@@ -66,7 +66,8 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
 
     let why = match (&failures[..], &args.accept) {
         ([], _) => format!(
-            "{} has no failure to keep; name a failure of an audit, a simulation or a campaign",
+            "{} has no failure to keep; name a failure of an audit, a simulation or a campaign. To keep an \
+             exploration, run its command in your tests",
             place.display()
         ),
         (_, Some(reason)) if reason.trim().is_empty() => {

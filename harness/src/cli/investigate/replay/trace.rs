@@ -159,7 +159,7 @@ fn compare_with_recording(replay: &Replay<'_>) -> Comparison {
     let steps = counted(end.steps as u64, "step");
     if let Some(difference) = &replay.difference {
         Comparison::Different {
-            headline: "the program behaved differently with the same messages in the same order"
+            headline: "the program behaved differently with the same messages in the same order; if you have changed it, repeat the search"
                 .to_owned(),
             detail: difference.clone(),
         }

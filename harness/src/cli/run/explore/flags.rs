@@ -157,7 +157,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     pub(super) bounds: Bounds,
 
-    /// Stop after this much wall time [default: 2m per search]
+    /// Stop after this much wall time [default: 2m per search; 1m for a program with open bounds]
     ///
     /// Unless bounds, --search or --near select one search, the bounds of the recommended searches are widened step by
     /// step until the time is over. A search with --checkpoint, --worker or --shard has no limit by default.

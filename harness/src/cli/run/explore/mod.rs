@@ -75,7 +75,13 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         );
     }
 
-    let protocol = protocol_named(&args.protocol)?;
+    let protocol = protocol_named(&args.protocol).map_err(|mut failure| {
+        if args.protocol.contains(['.', '/']) {
+            failure.message +=
+                "; for your own program, use `tribunal explore maelstrom -w lin-kv -- COMMAND`";
+        }
+        failure
+    })?;
     check_operations(args, protocol)?;
     let main = main_search(args, protocol)?;
     if let Some(address) = args.serve {

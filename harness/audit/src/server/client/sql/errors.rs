@@ -70,7 +70,7 @@ impl SqlError {
     pub(super) fn in_setup(&self, protocol: Protocol, what: &str) -> SetupError {
         let remedy = match self {
             _ if self.is_in(&BAD_LOGIN) => &format!(
-                "check the user and the TLS parameters, and {}",
+                "check the user (USER@ in the URL) and the TLS parameters, and {}",
                 protocol.password_hint()
             ),
             _ if self.is_missing_database() => "create it, or name another one in the URL",
