@@ -52,7 +52,7 @@ static void next(int client) {
 
 static const char *change(bool is_addition, int node) {
     if (is("refuses") || (is_addition && is("refuses-additions"))) return "-REFUSED";
-    if (is("ignores")) return "+OK";
+    if (is("ignores") || (is_addition && is("cannot-join"))) return "+OK";
 
     if (is_addition) close(create(shared("member", node)));
     else unlink(shared("member", node));
@@ -109,6 +109,7 @@ int main(int count, char **arguments) {
 
     bool has_data = exists("data");
     close(create("data"));
+    if (was_added && is("cannot-join")) return 1;
     if (was_added && has_data && is("must-join-empty")) abort();
     if (!was_added && !has_data && strstr(arguments[4], arguments[2])) close(create(shared("member", self)));
 

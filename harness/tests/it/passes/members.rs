@@ -94,6 +94,7 @@ fn a_scheduled_addition_needs_a_spare_that_works() {
         &place,
         &format!("{SUBJECT}{}", schedule.replace("n1", "n4")),
         "0 => add member 1
+         1 --set it=cannot-join => n4 exited unexpectedly
          2 --set it=refuses-after-join => no added member was seen to work",
     );
 

@@ -16,6 +16,7 @@ use std::time::Instant;
 use rustix::process::Signal;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_engine::run::system::Kill;
+use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::deaths;
 
@@ -75,7 +76,7 @@ impl Cluster {
         Vec::from_iter(lines).join("\n")
     }
 
-    fn record_crash(&mut self, mut crash: Crash) {
+    pub(super) fn record_crash(&mut self, mut crash: Crash) {
         let settings = &self.plan.settings;
         if settings.groups.len() > 1 {
             let node = crash.occasion.node();
@@ -120,6 +121,9 @@ impl Cluster {
             && self.has_begun
             && (self.membership.excuses_exit(node) || self.bootstrap.is_active())
         {
+            self.membership
+                .excused_exits
+                .insert(node, (self.now_us(), crash));
             return self.nodes[node.index()].retries.wait();
         }
         let is_daemon = !self.has_begun && !end.left.is_empty();

@@ -127,6 +127,7 @@ impl Cluster {
         if !self.await_members(table, settings.decision_wait(), stop)
             && self.fault_for_operator().is_none()
         {
+            self.report_failed_starts();
             self.report_unconfirmed();
         }
         for node in std::mem::take(&mut self.membership.lingering).into_keys() {
@@ -143,6 +144,27 @@ impl Cluster {
         let membership = &mut self.membership;
         (membership.is_final, membership.lists) = (true, Lists::default());
         membership.requests.clear();
+    }
+
+    /// Reports the nodes whose addition a working cluster has accepted, but which still exit long after the faults.
+    fn report_failed_starts(&mut self) {
+        let Membership { roster, lists, .. } = &self.membership;
+        let (Some(healed_us), Some(_)) = (roster.healed_us, lists.agreed) else {
+            return;
+        };
+
+        let late_us = healed_us.midpoint(self.now_us());
+        let accepted = roster
+            .changes
+            .iter()
+            .filter(|it| it.kind.is_addition() && it.was_accepted);
+        for node in Vec::from_iter(accepted.map(|it| it.node)) {
+            if let Some((at_us, crash)) = self.membership.excused_exits.remove(&node)
+                && at_us >= late_us
+            {
+                self.record_crash(crash);
+            }
+        }
     }
 
     fn report_unconfirmed(&mut self) {

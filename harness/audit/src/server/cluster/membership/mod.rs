@@ -30,6 +30,7 @@ use self::roster::{Answer, Change, Roster};
 use super::Cluster;
 use crate::config::settings::Settings;
 use crate::config::tables::membership::{ADD, Data, LIST, MembershipTable, REMOVE, Start};
+use crate::server::crash::Crash;
 
 /// The time for which a removed node keeps running.
 const LINGER_US: u64 = 2_000_000;
@@ -55,6 +56,8 @@ pub(crate) struct Membership {
     pub(super) joining: NodeSet,
     /// The nodes that may have no data, because they have not taken part since their folders were empty.
     empty: NodeSet,
+    /// Each node's last exit that was not reported, with its time.
+    pub(super) excused_exits: BTreeMap<NodeId, (u64, Crash)>,
     ids: BTreeMap<NodeId, String>,
     /// The requests for changes, by the nodes to add or remove.
     requests: BTreeMap<NodeId, Request>,

@@ -43,7 +43,7 @@ pub(super) struct Change {
     pub(super) attempts: usize,
     /// The time of the next request. `None` before the change begins, and while a request is in flight.
     pub(super) due_us: Option<u64>,
-    was_accepted: bool,
+    pub(super) was_accepted: bool,
     was_unknown: bool,
 }
 
