@@ -1,5 +1,7 @@
 //! Audits of an S3 bucket by its URL.
 
+use tribunal_test_needs::needs;
+
 use super::object_store::{Behaviour, ObjectStore};
 use super::servers::{audit, command, free_port};
 use crate::invocation::{Ended, Place};
@@ -28,23 +30,28 @@ fn a_correct_store_passes_and_keeps_only_its_own_objects() {
     }
 }
 
+#[needs(shell)]
 #[test]
 fn a_subject_can_define_its_own_workload() {
     let store = ObjectStore::start(Behaviour::IgnoresIfMatch);
     let subject = format!(
-        r#"client = {{ url = "{}", workloads = ["plain"] }}
+        r#"nodes = 1
+           node.command = ["sleep", "99"]
+           health.command = ["true"]
+           client = {{ url = "{}", workloads = ["plain"] }}
            workload.plain = {{ mix = [{{ f = "write", numbered = true }}, {{ f = "read" }}], model = "register" }}"#,
-        store.url("")
+        store.url("app:secret")
     );
     let place = Place::with("s.toml", &subject);
 
-    let mut audit = command(&place, "audit s.toml --ops 200 --rate 100000");
-    audit.envs([
-        ("AWS_ACCESS_KEY_ID", "app"),
-        ("AWS_SECRET_ACCESS_KEY", "secret"),
-    ]);
-    Ended::from(audit.output().unwrap()).with(0);
-    assert!(store.objects.lock().unwrap().is_empty());
+    audit(&place, "s.toml --real-time --faults none --time-limit 1").with(0);
+    assert!(
+        store
+            .objects
+            .lock()
+            .unwrap()
+            .contains_key("tribunal_run/plain")
+    );
 }
 
 #[test]
