@@ -77,7 +77,8 @@ findings() {
     for subject in ceph dqlite etcd nats/kv openbao ovsdb pysyncobj zookeeper; do
         audit valid $subject --self-test --virtual-time
     done
-    still_fails harness/examples/subjects/*/*.txt harness/examples/subjects/*/regressions/*.txt
+    still_fails harness/examples/subjects/{ceph,dqlite,etcd,nats,openbao,zookeeper}/*.txt
+    still_fails harness/examples/subjects/{ovsdb,pysyncobj}/regressions/*.txt
 }
 
 ceph() {
