@@ -116,12 +116,16 @@ impl Evidence {
 
     /// Adds the evidence of the run with this seed.
     pub(crate) fn add_run(&mut self, seed: u64, run: &Self) {
-        self.add(run);
+        self.merge(run, Some(seed));
         self.assertions.add_run(seed, &run.assertions);
     }
 
     /// Adds the effects, counts and omissions of a run, or of a part of one.
     pub fn add(&mut self, run: &Self) {
+        self.merge(run, None);
+    }
+
+    fn merge(&mut self, run: &Self, seed: Option<u64>) {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
         }
@@ -142,7 +146,8 @@ impl Evidence {
 
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.
         if !run.omissions.is_empty() {
-            self.omissions.extend(run.omissions.iter().cloned());
+            self.omissions
+                .extend(run.omissions.iter().map(|it| it.clone().of_seed(seed)));
             let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
             examples.dedup_by(|later, first| later.is_like(first));
             self.omissions = examples.into_iter().collect();

@@ -113,9 +113,10 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::OperatorNeeded { fault } => {
             format!("the cluster did not recover from `{fault}`, which needs an operator, so a run lacks final reads")
         }
-        Omission::MembersUnconfirmed { expected, listed } => {
+        Omission::MembersUnconfirmed { expected, listed, seed } => {
             let listed = listed.as_ref().map_or("no majority agrees on a list".to_owned(), |it| format!("the cluster lists {it}"));
-            format!("the members after a run should be {expected}, but {listed}; see membership.log")
+            let run = seed.map_or("a run".to_owned(), |seed| format!("seed {seed}"));
+            format!("the members after {run} should be {expected}, but {listed}; see membership.log")
         }
         Omission::MemberDisagrees { node, listed } => {
             format!("after the faults, {node} kept listing the members {listed}, unlike the majority; see membership.log")

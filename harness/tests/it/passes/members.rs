@@ -46,7 +46,8 @@ fn only_real_changes_count() {
          0 --faults membership --set it=loses-answers => remove member
          2 --faults membership,kill --set it=refuses => took effect
          2 --faults membership:remove --set it=refuses-additions => no request to add a member took effect
-         2 --faults membership:remove,kill --set it=ignores => but the cluster lists {n1 n2 n3}",
+         2 --faults membership:remove,kill --set it=ignores => but the cluster lists {n1 n2 n3}
+         2 --faults membership:remove --set it=ignores --seed 0 => the members after seed 0",
     );
 }
 

@@ -111,6 +111,8 @@ pub enum Omission {
     MembersUnconfirmed {
         expected: String,
         listed: Option<String>,
+        /// Set when runs are added up, because a branch does not know its own seed.
+        seed: Option<u64>,
     },
     /// At the end of a run, a member listed other members than the majority did.
     MemberDisagrees { node: String, listed: String },
@@ -235,6 +237,14 @@ impl Omission {
             | Self::HistoriesUndecided
             | Self::BuildNotRecorded => None,
         }
+    }
+
+    /// Names the run, if the user needs its logs.
+    pub(super) fn of_seed(mut self, run_seed: Option<u64>) -> Self {
+        if let Self::MembersUnconfirmed { seed, .. } = &mut self {
+            *seed = seed.or(run_seed);
+        }
+        self
     }
 
     /// Returns whether one of the two can stand for both in a report.

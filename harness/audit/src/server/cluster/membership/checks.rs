@@ -173,6 +173,7 @@ impl Cluster {
             return self.evidence.omit(Omission::MembersUnconfirmed {
                 expected: roster.expected().to_string(),
                 listed: lists.agreed.map(|it| it.to_string()),
+                seed: None,
             });
         };
 
