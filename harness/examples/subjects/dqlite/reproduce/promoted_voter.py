@@ -7,6 +7,8 @@ import contextlib
 import sys
 import time
 
+sys.dont_write_bytecode = True
+
 from bugs import COUNT, Node, cluster  # This also puts the subject's folder on the path.
 from members import REMOVE, VOTER  # type: ignore[import-not-found]
 from wire import ASSIGN  # type: ignore[import-not-found]
