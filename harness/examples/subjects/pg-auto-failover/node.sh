@@ -5,8 +5,8 @@ set -eu
 kind=$1 host=$2 port=$3
 shift 3
 
-# An empty PG_REGRESS_SOCK_DIR turns Unix sockets off.
-export HOME="$PWD" PGDATA="$PWD/db" XDG_RUNTIME_DIR="$PWD/run" PGHOST=localhost PG_REGRESS_SOCK_DIR=
+# PG_REGRESS_SOCK_DIR moves the Unix socket, without which the crash recovery before pg_rewind cannot start.
+export HOME="$PWD" PGDATA="$PWD/db" XDG_RUNTIME_DIR="$PWD/run" PGHOST=localhost PG_REGRESS_SOCK_DIR="$PWD/run"
 unset XDG_CONFIG_HOME XDG_DATA_HOME
 
 # All nodes share one process table, in which an old process ID may belong to another node.
