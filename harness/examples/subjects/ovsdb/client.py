@@ -16,6 +16,8 @@ from tribunal_client import DidNotHappen, serve  # type: ignore[import-not-found
 ADDRESSES, MODE, *OPTIONS = sys.argv[1:]
 # Only a transaction that changes something goes through the log.
 TICK = {"op": "mutate", "table": "clock", "where": [], "mutations": [["n", "+=", 1]]}
+# A server that has left, or has not joined yet, rejects a transaction before it executes anything.
+NOT_A_MEMBER = ("unknown database", "database not available")
 
 
 class Client:
@@ -56,6 +58,8 @@ class Client:
             self.server, self.received = None, ""
             raise
 
+        if isinstance(reply.get("error"), dict) and reply["error"]["error"] in NOT_A_MEMBER:
+            raise DidNotHappen(reply["error"]["error"])
         if reply.get("error") or any(result and "error" in result for result in reply["result"]):
             raise OSError(json.dumps(reply))
         return reply["result"][0]

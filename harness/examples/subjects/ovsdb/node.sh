@@ -9,9 +9,13 @@ export OVS_RUNDIR="$PWD"
 
 if [ ! -e kv.db ]; then
     if [ -n "$members" ]; then
+        # A crash can interrupt ovsdb-tool, so the database gets its name only when it is complete.
+        rm -f new.db
         IFS=,
         # shellcheck disable=SC2086 # Each member is an argument.
-        ovsdb-tool join-cluster kv.db kv "tcp:$address" $members
+        ovsdb-tool join-cluster new.db kv "tcp:$address" $members
+        mv new.db kv.db
+        sync .
     elif [ "$address" = "$first" ]; then
         ovsdb-tool --election-timer="$election_ms" create-cluster kv.db "$(dirname "$0")/kv.schema" "tcp:$address"
     else
