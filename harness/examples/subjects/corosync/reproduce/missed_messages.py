@@ -2,11 +2,12 @@
 
 usage: python3 missed_messages.py [bug|control] [knet|udpu]
 
-Needs root, iproute2, Python 3.12 or later, and a checkout outside /tmp.
+Needs root, iproute2 and a checkout outside /tmp.
 Node 2 is paused until it has left the ring. While it rejoins, node 1 sends messages.
 In the control, node 1 sends them afterwards.
 """
 
+import ctypes
 import os
 import runpy
 import signal
@@ -23,6 +24,7 @@ ADMIN = Path(__file__).resolve().parent.parent / "admin.sh"
 NODES = "n1=10.0.0.1:7001,n2=10.0.0.2:7002,n3=10.0.0.3:7003"
 SIZES = runpy.run_path(str(ADMIN.with_name("member.py")))["SIZES"]
 SLOW_NETWORK = "tc qdisc add dev lo root tbf rate 50mbit burst 200k limit 10m"
+CLONE_NEWNET = 0x40000000
 CLIENTS = 50
 LOAD_SECONDS = 2
 ROUNDS = 6
@@ -76,7 +78,8 @@ def run_rounds(folders: list[Path], second: subprocess.Popen[bytes], is_control:
 
 
 def main(mode: str = "bug", transport: str = "knet") -> None:
-    os.unshare(os.CLONE_NEWNET)
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        sys.exit("cannot create a network namespace; run this as root")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     subprocess.run(SLOW_NETWORK.split(), check=True)
 
