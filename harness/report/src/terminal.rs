@@ -316,7 +316,6 @@ impl Writer {
             );
             let hint = match (self.options.mentions_flags, has_timeline) {
                 (false, _) => "",
-                (true, false) if self.options.detail == Detail::Verbose => "",
                 (true, false) => "; -v shows more",
                 (true, true) => "; `tribunal logs` shows all",
             };
