@@ -316,6 +316,7 @@ impl Writer {
             );
             let hint = match (self.options.mentions_flags, has_timeline) {
                 (false, _) => "",
+                (true, false) if self.is_verbose() => "",
                 (true, false) => "; -v shows more",
                 (true, true) => "; `tribunal logs` shows all",
             };

@@ -85,10 +85,9 @@ fn a_failure_is_told_in_the_same_words_everywhere() {
     let files = "trace.jsonl trace.full.jsonl history.jsonl history.edn counterexample.json";
     let (folder, text) = kept(&place, finding, files);
     let text = text.trim_end();
-    // The terminal mentions `-v`, and has the statistics before the last lines.
+    // The terminal has the statistics before the last lines.
     let (evidence, _) = text.rsplit_once("\n\n").unwrap();
-    let printed = found.with(1).out.replace("; -v shows more", "");
-    says(&printed, &[evidence]);
+    says(&found.with(1).out, &[evidence]);
     says(&place.file("summary.md"), &[text.lines().next().unwrap()]);
     says(&place.file("index.html"), &["<article id="]);
     let in_json = serde_json::to_string(text).unwrap();

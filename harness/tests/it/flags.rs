@@ -37,7 +37,8 @@ fn quiet_is_the_first_line_and_verbose_only_adds() {
 
         // The labelled lines at the end have times and paths.
         let (evidence, _) = normal.rsplit_once("\n\n").unwrap();
-        assert!(verbose.starts_with(evidence), "{normal}\n{verbose}");
+        let evidence = evidence.replace("; -v shows more", "");
+        assert!(verbose.starts_with(&evidence), "{normal}\n{verbose}");
     }
 }
 
