@@ -175,6 +175,7 @@ impl<'a> FailureSteps<'a> {
         let who = step.at.map_or_else(String::new, line);
         let what = match (step.from, step.message(), step.kind()) {
             (Some((from, _)), Some(message), _) => format!("gets {message} from {}", line(from)),
+            (_, _, kind) if kind == StepKind::NEXT_TIMER => "a timer fires".to_owned(),
             (_, _, StepKind::Timer(timer)) => format!("{timer} timer fires"),
             _ => step.name.clone(),
         };
