@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Effect, Omission};
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::divergence::Divergence;
@@ -301,10 +301,15 @@ fn covered(conclusion: &Conclusion) -> String {
     );
     let mut faults: Vec<_> = totals.injected_faults().into_iter().collect();
     faults.sort_by_key(|(_, count)| Reverse(*count));
-    let faults: Vec<_> = faults
-        .iter()
-        .map(|(name, count)| format!("{name} {}", grouped(*count)))
-        .collect();
+    let power_failures = totals.evidence.effect(Effect::PowerFailures).unwrap_or(0);
+    let describe = |(name, count): (&str, u64)| {
+        let mut text = format!("{name} {}", grouped(count));
+        if name == "kill" && power_failures > 0 {
+            text += &format!(" ({})", counted(power_failures, "power failure"));
+        }
+        text
+    };
+    let faults: Vec<_> = faults.into_iter().map(describe).collect();
 
     // The faults of a run that ended early are not counted.
     let has_early_end = totals
