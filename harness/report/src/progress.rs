@@ -11,6 +11,7 @@ pub enum Progress {
     Bar(ProgressBar),
     Lines {
         last: Instant,
+        last_text: String,
         /// The expected number of runs, or 0 if it is unknown.
         total: u64,
     },
@@ -19,6 +20,9 @@ pub enum Progress {
 
 /// The time between two lines in a log.
 const LINE_EVERY: Duration = Duration::from_secs(5);
+
+/// The time after which a line is printed again although it has not changed, so that CI sees a sign of life.
+const REPEAT_EVERY: Duration = Duration::from_secs(60);
 
 impl Progress {
     /// Returns the progress display for `total` runs, or for an unknown number if `total` is 0. Shows nothing if
@@ -41,7 +45,11 @@ impl Progress {
             return Self::Quiet;
         }
         if !io::stderr().is_terminal() {
-            return Self::Lines { last: now(), total };
+            return Self::Lines {
+                last: now(),
+                last_text: String::new(),
+                total,
+            };
         }
         let bar = match total {
             0 => ProgressBar::new_spinner(),
@@ -80,11 +88,16 @@ impl Progress {
                 bar.set_message(crate::escape::line(text).into_owned());
                 bar.tick();
             }
-            Self::Lines { last, .. } if last.elapsed() >= LINE_EVERY => {
-                *last = now();
-                note(text);
+            Self::Lines {
+                last, last_text, ..
+            } => {
+                if is_due(last.elapsed(), text == last_text) {
+                    *last = now();
+                    text.clone_into(last_text);
+                    note(text);
+                }
             }
-            Self::Lines { .. } | Self::Quiet => {}
+            Self::Quiet => {}
         }
     }
 
@@ -110,6 +123,16 @@ impl Progress {
             bar.finish_and_clear();
         }
     }
+}
+
+/// Returns whether a line of progress is printed, this long after the previous one.
+fn is_due(elapsed: Duration, is_repeated: bool) -> bool {
+    elapsed
+        >= if is_repeated {
+            REPEAT_EVERY
+        } else {
+            LINE_EVERY
+        }
 }
 
 #[expect(
