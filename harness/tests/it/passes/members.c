@@ -39,7 +39,8 @@ static void next(int client) {
 
     if (is_ready && !(was_added && is("refuses-after-join")) && exists(shared("member", self))) {
         int file = create("../numbers");
-        if (write(file, ".", 1) == 1) dprintf(client, ":%ld\r\n", last = lseek(file, 0, SEEK_CUR));
+        if (is("ignores-and-repeats")) dprintf(client, ":1\r\n");
+        else if (write(file, ".", 1) == 1) dprintf(client, ":%ld\r\n", last = lseek(file, 0, SEEK_CUR));
         close(file);
     } else if (last && is("answers-after-removal")) {
         dprintf(client, ":%ld\r\n", last);
@@ -52,7 +53,7 @@ static void next(int client) {
 
 static const char *change(bool is_addition, int node) {
     if (is("refuses") || (is_addition && is("refuses-additions"))) return "-REFUSED";
-    if (is("ignores") || (is_addition && is("cannot-join"))) return "+OK";
+    if (is("ignores") || is("ignores-and-repeats") || (is_addition && is("cannot-join"))) return "+OK";
 
     if (is_addition) close(create(shared("member", node)));
     else unlink(shared("member", node));

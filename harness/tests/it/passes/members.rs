@@ -53,6 +53,16 @@ fn only_real_changes_count() {
 
 #[needs(cc, ptrace)]
 #[test]
+fn a_violation_does_not_hide_unconfirmed_members() {
+    audits(
+        &cluster(),
+        SUBJECT,
+        "1 --faults membership:remove --set it=ignores-and-repeats --seed 0 => the members after seed 0",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn clients_and_final_checks_follow_the_members() {
     let place = cluster();
     audits(

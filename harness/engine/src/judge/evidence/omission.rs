@@ -239,6 +239,14 @@ impl Omission {
         }
     }
 
+    /// Returns whether it often comes from a bug of the system, such as a join that never ends.
+    pub(crate) fn suggests_bug(&self) -> bool {
+        matches!(
+            self,
+            Self::MembersUnconfirmed { .. } | Self::MemberDisagrees { .. }
+        )
+    }
+
     /// Names the run, if the user needs its logs.
     pub(super) fn of_seed(mut self, run_seed: Option<u64>) -> Self {
         if let Self::MembersUnconfirmed { seed, .. } = &mut self {
