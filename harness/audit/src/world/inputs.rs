@@ -69,6 +69,16 @@ pub(super) fn changed<'a>(then: &'a BTreeMap<PathBuf, Digest>, moved: &Moved) ->
     then.iter().filter(is_other).map(|(path, _)| path).collect()
 }
 
+/// Names a file, or the listing of a folder, in a report.
+pub(super) fn describe(path: &Path) -> String {
+    match path.parent() {
+        Some(folder) if path.ends_with(LISTING) => {
+            format!("the file names in {}", folder.display())
+        }
+        _ => path.display().to_string(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -84,5 +94,11 @@ mod tests {
         fs::remove_file(&files[2]).unwrap();
         let then = only_files(&then);
         assert_eq!(changed(&then, &Moved::default()), [&files[2], &files[1]]);
+    }
+
+    #[test]
+    fn a_listing_is_not_named_like_a_pattern_of_files() {
+        assert_eq!(describe(Path::new("/app/*")), "the file names in /app");
+        assert_eq!(describe(Path::new("/app/server.py")), "/app/server.py");
     }
 }

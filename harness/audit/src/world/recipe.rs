@@ -384,7 +384,7 @@ impl Recipe {
     }
 
     /// Returns the variables and files that have changed. If the replay `is_identical`, the variables that it replaced
-    /// did not matter, and are left out.
+    /// and the names in folders did not matter, and are left out.
     pub(crate) fn changed(&self, is_identical: bool) -> Vec<String> {
         let now = environment();
         let is_same =
@@ -398,6 +398,10 @@ impl Recipe {
             .chain(self.variables.changed(&now).filter(|_| !is_identical));
         let variables = names.map(|name| format!("environment variable {name}"));
         let mut files = inputs::changed(&self.files, &self.moved);
+        if is_identical {
+            files.retain(|path| !path.ends_with(inputs::LISTING));
+        }
+
         let mut changes = Vec::new();
         if self.version != VERSION || files.contains(&&self.program) {
             files.retain(|path| **path != self.program);
@@ -421,7 +425,7 @@ impl Recipe {
         changes.extend(
             files
                 .iter()
-                .map(|path| self.moved.now(path).display().to_string()),
+                .map(|path| inputs::describe(&self.moved.now(path))),
         );
         changes
     }
