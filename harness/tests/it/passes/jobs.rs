@@ -38,6 +38,23 @@ fn each_order_is_processed_exactly_once() {
 
 #[needs(shell, ptrace)]
 #[test]
+fn an_idle_worker_is_reported() {
+    let subject = JOBS
+        .replace("[group.worker]", "[group.worker]\ncount = 2")
+        .replace("at_most_once", "# ");
+    let place = Place::with("jobs.toml", subject);
+    audits(
+        &place,
+        AUDIT,
+        "0 --set 'start=case $PWD in *n3) exec sleep 99;; esac' => finished no job",
+    );
+
+    let busy = place.run(&format!("audit {AUDIT} --time-limit 2")).with(0);
+    assert!(!busy.out.contains("finished no job"), "{}", busy.out);
+}
+
+#[needs(shell, ptrace)]
+#[test]
 fn one_accepted_loss_excuses_no_stuck_worker() {
     let audit = format!("audit {AUDIT} --time-limit 2 --clients 1 --shrink off --nearby-runs 1");
     Place::with("jobs.toml", JOBS).run_all(&format!(

@@ -8,6 +8,7 @@ use tribunal_engine::plan::workload::large_values::has_large_value;
 use tribunal_histories::{History, NodeId, Outcome};
 
 use super::Judge;
+use crate::server::logs::lines::Line;
 
 impl Judge<'_> {
     pub(super) fn add_counts(&self, history: &History, verdict: &Verdict, evidence: &mut Evidence) {
@@ -43,6 +44,27 @@ impl Judge<'_> {
             |node: NodeId| events.is_some_and(|it| it.reporting.contains_key(&node.to_string()));
         for obligation in self.plan.event_obligations(run.unused, reports) {
             evidence.counts.add(obligation, 0);
+        }
+    }
+
+    /// Counts the jobs that each worker has finished. One worker can satisfy `at_least_once` while its replicas are idle.
+    pub(super) fn count_jobs(&self, lines: &[Line], evidence: &mut Evidence) {
+        let settings = &self.plan.settings;
+        let properties = &settings.output.at_least_once;
+        let mut jobs = vec![0; self.plan.nodes];
+        for line in lines {
+            if properties.iter().any(|it| it.pattern.is_match(&line.text)) {
+                jobs[line.node.index()] += 1;
+            }
+        }
+
+        let sets = self.plan.replica_sets(self.run.unused).into_iter();
+        let workers = sets.filter(|set| set.len() > 1 && set.iter().any(|it| jobs[it.index()] > 0));
+        for worker in workers.flatten() {
+            let node = settings.label(worker);
+            evidence
+                .counts
+                .add(Obligation::Worker { node }, jobs[worker.index()]);
         }
     }
 }

@@ -94,6 +94,7 @@ pub(super) fn judge(
     let mut evidence = judge.evidence(&files, output.excused);
     evidence.omissions.extend(output.omissions);
     judge.add_counts(&history, &verdict, &mut evidence);
+    judge.count_jobs(&lines, &mut evidence);
     database::add_evidence(plan, &history, &mut evidence, stop);
     let label = |node| plan.settings.label(node);
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);

@@ -244,7 +244,12 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
         let is_counted =
             *obligation == Obligation::DiskWrites || events::is_about_events(obligation);
         if !is_counted && !is_planned(obligation) {
-            rows.push(Row::new(obligation.clone(), Need::Required, count));
+            // An idle worker may be a standby.
+            let need = match obligation {
+                Obligation::Worker { .. } => Need::Reported,
+                _ => Need::Required,
+            };
+            rows.push(Row::new(obligation.clone(), need, count));
         }
     }
     rows

@@ -43,6 +43,8 @@ pub enum Obligation {
     AfterRestart { any_of: Vec<String> },
     /// The exit status of the node's process was examined.
     ExitStatus { node: String },
+    /// The node printed a line of an `at_least_once` property, as another replica did.
+    Worker { node: String },
 
     /// Any operation succeeded.
     Success,
@@ -161,6 +163,7 @@ impl Obligation {
             | Self::FinalOperations
             | Self::NewMemberServed
             | Self::AfterRestart { .. }
+            | Self::Worker { .. }
             | Self::ExitStatus { .. } => Some(Topic::Nodes),
             Self::CompleteRun
             | Self::Success
@@ -213,6 +216,7 @@ impl Obligation {
                     if (source, event) == (other_source, other_event)
             ),
             Self::ExitStatus { .. }
+            | Self::Worker { .. }
             | Self::Assertion { .. }
             | Self::Probe { .. }
             | Self::NodeEvents { .. }

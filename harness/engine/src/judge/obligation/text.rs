@@ -109,6 +109,9 @@ impl Unmet {
             Obligation::ExitStatus { .. } => {
                 format!("the exit status of {names} was never seen, so a crash could go unnoticed: see its log")
             }
+            Obligation::Worker { .. } => {
+                format!("{names} finished no job, unlike other workers: see the logs, or raise --rate")
+            }
 
             Obligation::Success => "no operation succeeded".to_owned(),
             Obligation::Workload { .. } => format!("workload {names} never ran: raise --runs or --budget"),
@@ -233,6 +236,7 @@ fn name(obligation: &Obligation) -> String {
         Obligation::ClusterProperty { id, name } if id != name => format!("{name} ({id})"),
         Obligation::Kept { id: name }
         | Obligation::ExitStatus { node: name }
+        | Obligation::Worker { node: name }
         | Obligation::Workload { name }
         | Obligation::Checker { name }
         | Obligation::OutputProperty { name }
