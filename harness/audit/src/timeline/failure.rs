@@ -137,6 +137,14 @@ fn mark_incident(timeline: &mut Timeline, run: &Outcomes, incident: &Incident, n
             .first()
             .and_then(|it| events[*it].to.or(events[*it].lane))
             .or(lane);
+
+        // If none of several workers has seen the job, none is to blame.
+        let is_seen = part
+            .iter()
+            .any(|it| workers::mentions(&events[*it].text, key));
+        if !is_seen && workers.len() > 1 {
+            lane = culprits.first().and_then(|it| events[*it].lane).or(lane);
+        }
         culprits.extend(part);
     }
 

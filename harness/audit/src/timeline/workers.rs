@@ -8,7 +8,7 @@ use tribunal_engine::run::events::{Event, Kind, Timeline};
 /// The most lines, and the most messages, that are shown for a job.
 const MENTIONS_MAX: usize = 2;
 
-fn mentions(text: &str, key: &str) -> bool {
+pub(super) fn mentions(text: &str, key: &str) -> bool {
     fn continues(mut letters: impl Iterator<Item = char>) -> bool {
         match letters.next() {
             Some('.' | ':' | ',') => letters.next().is_some_and(|it| it.is_ascii_digit()),

@@ -308,7 +308,33 @@ impl<'a> Scale<'a> {
             weights.extend([(update, 110.0), (other, 110.0)]);
         }
         self.add_announcements(&mut weights);
+        self.add_faults_near_lines(&mut weights);
         weights
+    }
+
+    /// Weighs the faults that overlap or closely follow the counterexample of a log line. A lost job is noticed only at the
+    /// end of the run, far from the kill that lost it.
+    fn add_faults_near_lines(&self, weights: &mut BTreeMap<usize, f64>) {
+        let events = &self.timeline.events[..self.failure];
+        if self.timeline.events[self.failure].kind != Kind::Log {
+            return;
+        }
+
+        let culprits = events.iter().filter(|it| it.is_culprit);
+        let times_ns = Vec::from_iter(culprits.take(CULPRITS_FEW).map(|it| it.at_ns));
+        let remedies = events.iter().filter(|it| it.kind == Kind::Remedy);
+        let ends_ns = BTreeMap::from_iter(remedies.filter_map(|it| Some((it.began?, it.at_ns))));
+        for (index, fault) in events.iter().enumerate() {
+            if fault.kind != Kind::Fault {
+                continue;
+            }
+
+            let end_ns = ends_ns.get(&index).copied().unwrap_or(fault.at_ns);
+            let span_ns = fault.at_ns - REACH_NS as i64..=end_ns;
+            if times_ns.iter().any(|it| span_ns.contains(it)) {
+                weights.insert(index, 110.0);
+            }
+        }
     }
 
     /// Weighs notable lines, however common their kind is, and the messages that preceded them. Such a line usually says

@@ -97,3 +97,29 @@ fn ciphertext_is_shown_only_where_a_fault_stopped_it() {
 
     assert!(key.contains(&2_900) && !key.contains(&2_990), "{key:?}");
 }
+
+#[test]
+fn a_lost_job_comes_with_the_kill_that_followed_it() {
+    let at = |at_ms: i64, kind, text, is_culprit| Event {
+        at_ns: at_ms * 1_000_000,
+        is_culprit,
+        ..event(kind, 0, None, text)
+    };
+    let pauses = (0..FAULTS_FEW).map(|_| at(1_000, Kind::Fault, "pause n1", false));
+    let mut events = Vec::from_iter(pauses);
+    events.extend([
+        at(4_000, Kind::Log, "took job 7", true),
+        at(4_100, Kind::Fault, "kill n1", false),
+        at(60_000, Kind::Log, "order 7 was never processed", false),
+    ]);
+    let timeline = Timeline {
+        nodes: 1,
+        failure: Some(events.len() - 1),
+        events,
+        ..Timeline::default()
+    };
+
+    let key = key_events(&timeline, &History::default(), &[]);
+
+    assert_eq!(key, [FAULTS_FEW, FAULTS_FEW + 1, FAULTS_FEW + 2]);
+}
