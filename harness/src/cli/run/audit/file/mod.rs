@@ -136,7 +136,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = super::maelstrom::rate)]
     rate: f64,
 
-    /// Length of one run; alone, it turns the search off [default: 10s without faults, otherwise 20s to 30s; half of that if faults overlap]
+    /// Length of one run after its warm-up; alone, it turns the search off [default: 10s without faults, otherwise 20s to 30s; half of that if faults overlap]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
     pub(crate) time_limit: Option<Duration>,
 
