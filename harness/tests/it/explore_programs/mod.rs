@@ -91,6 +91,19 @@ fn an_incomplete_state_is_shown_by_two_histories() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn nodes_without_events_prevent_a_pass_and_prove_no_missing_quorum() {
+    let (place, flags) = (place(), format!("{REGISTER} --nodes 3 --actors 1"));
+    for (mode, code, text) in [
+        ("one-reports-terms", 2, "only 1 of 3 nodes printed events"),
+        ("one-reports", 2, "election-quorum cannot be judged"),
+        ("all-report", 1, "without a majority"),
+    ] {
+        explore(&place, &flags, mode).with(code).says(text);
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn a_broken_program_gets_a_clear_message() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 1"));
     for (mode, code, text) in [

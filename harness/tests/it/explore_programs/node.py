@@ -18,6 +18,11 @@ def send(to: str, /, **body: object) -> None:
     print(json.dumps({"src": me, "dest": to, "body": body}), flush=True)
 
 
+def emit(event: str, **fields: object) -> None:
+    if me == "n0" or mode == "all-report":
+        print(json.dumps({"tribunal": "raft/1", "event": event, **fields}), file=sys.stderr)
+
+
 def may_serve(kind: str) -> bool:
     """n0 serves reads for a second after its only write. n1 takes over after two."""
     if leased_at is None:
@@ -43,6 +48,12 @@ for line in sys.stdin:
 
     if kind == "init":
         me, peers = body["node_id"], [it for it in body["node_ids"] if it != body["node_id"]]
+        if mode in ("one-reports", "all-report"):
+            emit("configuration", voters=body["node_ids"])
+            emit("term", term=0)
+        if mode == "one-reports-terms":
+            emit("term", term=1)
+            emit("term", term=2)
     elif kind == "generate":
         reply["id"] = time.time_ns() if mode == "clock" else f"{me}-{count}"
     elif mode.endswith("-kv") and sender != mode:
@@ -72,6 +83,10 @@ for line in sys.stdin:
         print("tribunal-state:", sorted(elements), file=sys.stderr)
     elif kind == "write":
         value = body["value"]
+        if mode in ("one-reports", "all-report"):
+            emit("term", term=1)
+            emit("vote", term=1, candidate=me)
+            emit("role", term=1, role="leader")
         if mode == "durable":
             file.write_text(str(value))
     else:

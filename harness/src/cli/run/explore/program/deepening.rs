@@ -89,6 +89,17 @@ pub(super) struct Results {
     pub(super) elapsed: Duration,
 }
 
+impl Results {
+    /// Returns all that any search or random run has reached.
+    pub(super) fn furthest(&self) -> Reached {
+        let mut furthest = self.sample.reached;
+        for attempt in &self.searches {
+            furthest.add(attempt.searched.details.reached);
+        }
+        furthest
+    }
+}
+
 /// The reason why a search has ended early.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stop {

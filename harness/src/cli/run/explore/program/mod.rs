@@ -3,6 +3,7 @@
 mod deepening;
 mod report;
 mod series;
+mod silent;
 
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::maelstrom::explore::{Explorer, Operations};

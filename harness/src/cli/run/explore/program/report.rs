@@ -20,6 +20,7 @@ use super::super::report::{Reporter, Violation, why_incomplete};
 use super::super::scope::left_out;
 use super::super::{bounds, reached};
 use super::deepening::{Attempt, Results, Sample};
+use super::silent::SilentNodes;
 use crate::cli::Exit;
 
 pub(super) fn finish(
@@ -31,9 +32,12 @@ pub(super) fn finish(
     let args = reporter.args;
     let searches = &results.searches;
     let statistics = explorer.statistics();
-    let counterexample = searches
+    let silent = SilentNodes::of(args.bounds.nodes.into(), searches);
+    let found = searches
         .iter()
         .find_map(|it| it.searched.counterexample.as_ref());
+    let unproven = found.and_then(|trace| silent.as_ref()?.explains(&trace.end.violated));
+    let counterexample = if unproven.is_some() { None } else { found };
 
     let mut violations = Vec::new();
     let mut halt = None;
@@ -50,7 +54,13 @@ pub(super) fn finish(
             &trace.end.violated,
             *excuse,
         ))],
-        _ => [doubts(searches, &statistics), missing(args, results)].concat(),
+        _ if unproven.is_some() => Vec::from_iter(unproven),
+        _ => [
+            Vec::from_iter(silent.as_ref().map(SilentNodes::doubt)),
+            doubts(searches, &statistics),
+            missing(args, results),
+        ]
+        .concat(),
     };
     let mut report = reporter.conclude(&violations, doubts);
 
@@ -64,14 +74,12 @@ pub(super) fn finish(
         report.table = executions(halt);
     } else if let Some((trace, _)) = doubtful {
         report.facts.extend(reporter.store_doubtful(trace)?);
-    } else if violations.is_empty() {
+    } else if found.is_none() {
         report.checked = checked(workload, searches);
         report
             .facts
             .extend(scope(args, workload, searches, &statistics));
-        report
-            .facts
-            .extend(untested(args, workload, &results.sample));
+        report.facts.extend(untested(args, workload, results));
     }
 
     let trace = counterexample.or(doubtful.map(|(trace, _)| trace));
@@ -136,12 +144,9 @@ fn missing(args: &Args, results: &Results) -> Vec<Doubt> {
         )));
     }
 
-    let mut furthest = results.sample.reached;
-    results
-        .searches
-        .iter()
-        .for_each(|it| furthest.add(it.searched.details.reached));
-    if results.expects_failover {
+    // Fixed bounds may end with the second election, but random runs go on after it.
+    let furthest = results.furthest();
+    if results.expects_failover || results.sample.reached.leaders > 1 {
         doubts.extend(reached::no_failover(furthest));
     }
     doubts
@@ -293,8 +298,12 @@ fn scope(args: &Args, workload: &str, searches: &[Attempt], statistics: &Statist
 }
 
 /// Names the kinds of runs that a user may expect, but has not asked for.
-fn untested(args: &Args, workload: &str, sample: &Sample) -> Option<Fact> {
+fn untested(args: &Args, workload: &str, results: &Results) -> Option<Fact> {
+    let (sample, furthest) = (&results.sample, results.furthest());
     let mut lines = Vec::new();
+    if furthest.leaders > 1 && !furthest.served_after_failover {
+        lines.push("operations after a change of leader: none succeeded");
+    }
     if args.bounds.crashes == 0 {
         lines.push("restarts, and so durability (--crashes 1)");
     }
