@@ -29,6 +29,9 @@ const LOGS_COLUMNS: usize = 120;
 /// Number of SQL statements shown without `--verbose`.
 const STATEMENTS_MAX: usize = 30;
 
+/// Number of those that are taken from the end, where the wrong read usually is.
+const LAST_STATEMENTS: usize = 10;
+
 const RED: &str = "\x1b[31m";
 const RESET: &str = "\x1b[0m";
 
@@ -154,9 +157,14 @@ impl Writer {
         } else {
             STATEMENTS_MAX
         };
-        for statement in statements.iter().take(limit) {
-            self.lines.push(format!("    {}", escape::line(statement)));
+        let indented = |statement: &String| format!("    {}", escape::line(statement));
+        let mut lines = Vec::from_iter(statements.iter().map(indented));
+        if statements.len() > limit {
+            let middle = limit - LAST_STATEMENTS..statements.len() - LAST_STATEMENTS;
+            lines.splice(middle, ["    …".to_owned()]);
         }
+
+        self.lines.extend(lines);
         if statements.len() > limit {
             self.paragraph(&format!(
                 "{limit} of {} statements; the report has all",
