@@ -16,11 +16,19 @@ pub(crate) fn isolation(levels: &IsolationLevels) -> Fact {
     };
 
     let requested = levels.requested.as_ref().map(|it| format!("ran at {it}; "));
-    let text = format!(
+    let mut text = format!(
         "{}promised {}; satisfies {satisfied}",
         requested.unwrap_or_default(),
         levels.promised
     );
+
+    let is_serializable = names.iter().any(|it| it.ends_with("serializable"));
+    if levels.requested.as_deref() == Some("REPEATABLE READ")
+        && levels.promised.to_string() == "serializable"
+        && !is_serializable
+    {
+        text += "\nAdya's repeatable read forbids write skew; if the database promises less, say so with --level";
+    }
     Fact::new("isolation", text)
 }
 
