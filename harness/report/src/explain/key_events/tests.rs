@@ -113,6 +113,7 @@ fn a_lost_job_comes_with_the_kill_that_followed_it() {
         at(60_000, Kind::Log, "order 7 was never processed", false),
     ]);
     let timeline = Timeline {
+        lanes: vec!["n1".to_owned()],
         nodes: 1,
         failure: Some(events.len() - 1),
         events,
