@@ -19,6 +19,11 @@ def send(to, /, **body):
     print(json.dumps({"src": me, "dest": to, "body": body}), flush=True)
 
 
+def emit(event, **fields):
+    if "reports" in sys.argv:
+        print(json.dumps({"tribunal": "raft/1", "event": event, **fields}), file=sys.stderr)
+
+
 def answer(client, kind):
     if kind == "read" and state["value"] is None:
         send(client[0], in_reply_to=client[1], type="error", code=20)
@@ -110,7 +115,8 @@ def elected(kind, client, body):
         for peer in peers:
             send(peer, type="ask", term=state["term"], stamp=state["stamp"])
     elif kind == "vote":
-        state["leads"] = True
+        state["leads"] = state["term"] == 1 or "idle-successors" not in sys.argv
+        emit("role", term=state["term"], role="leader")
     elif kind == "copy" and body["stamp"] > state["stamp"]:
         state.update(stamp=body["stamp"], value=body["value"])
         send(client[0], type="copied", term=state["term"], stamp=state["stamp"])
@@ -134,6 +140,7 @@ while True:
         client = [message["src"], body.get("msg_id")]
         if body["type"] == "init":
             me, peers = body["node_id"], [it for it in body["node_ids"] if it != body["node_id"]]
+            emit("role", term=0, role="follower")
             answer(client, "init")
         globals()[mode](body["type"], client, body)
     else:

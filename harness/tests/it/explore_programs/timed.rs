@@ -98,6 +98,16 @@ fn a_program_that_elects_must_fail_over() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn a_second_leader_in_a_random_run_must_serve_a_client() {
+    let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states 1";
+    explore(&place(), flags, "elected reports").with(0);
+    explore(&place(), flags, "elected reports idle-successors")
+        .with(2)
+        .says("no operation succeeded after a change of leader");
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn random_runs_go_beyond_the_bounds() {
     let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states";
     explore(&place(), &format!("{flags} 1"), "elected")
