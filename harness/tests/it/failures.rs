@@ -21,9 +21,8 @@ fn printed(text: &str, label: &str) -> String {
 /// Finds a bug, and runs every command that the report suggests.
 fn found_replayed_and_small(bug: &str, violated: &[&str]) {
     let place = Place::new();
-    let command = format!(
-        "simulate --runtime plain --bugs {bug} --seeds 0..40 --shrink-budget 5m --expect invalid -v"
-    );
+    let command =
+        format!("simulate --runtime plain --bugs {bug} --seeds 0..40 --expect invalid -v");
     let text = &place.run(&command).with(0).out;
     assert!(text.starts_with("✗ INVALID  "), "{text}");
     says(text, &["planted bug ", &format!("({bug})")]);

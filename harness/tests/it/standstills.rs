@@ -48,7 +48,7 @@ fn a_story_has_the_lost_disk_the_lagging_node_and_the_transfer() {
 #[test]
 fn a_standstill_is_told_by_who_waits_for_whom() {
     let told = on_two_threads(&RUNS, |run| {
-        let answer = Place::new().run(&format!("simulate {run} --shrink off --shrink-budget 5m"));
+        let answer = Place::new().run(&format!("simulate {run} --shrink off"));
         let answer = answer.with(1).out;
         let headline = answer.lines().next().unwrap_or_default();
         let headline = headline.strip_prefix("✗ INVALID  ").expect(headline);

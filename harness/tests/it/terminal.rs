@@ -43,8 +43,6 @@ const KINDS: [(&str, i32, &str); 10] = [
 /// Returns the answer. The time that the command took varies, so it is replaced by `… s`.
 fn told(place: &Place, command: &str, code: i32) -> String {
     let mut command = place.command(command);
-    // On a busy machine, the default budget ends shrinking early.
-    command.env("TRIBUNAL_SHRINK_BUDGET", "20m");
     let output = command.env("COLUMNS", "80").output().unwrap();
     let answer = Ended::from(output).with(code).out;
     let lines = answer.lines().map(|line| match line.split_once(" in ") {
