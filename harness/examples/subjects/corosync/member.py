@@ -10,6 +10,7 @@ HALT        shuts Corosync down
 
 import ctypes
 import os
+import re
 import select
 import signal
 import socket
@@ -65,7 +66,6 @@ def reply(client: socket.socket, message: bytes | list[bytes]) -> None:
 class Member:
     def __init__(self) -> None:
         self.daemon = os.getppid()
-        self.configuration = read_file("corosync.conf")
         self.journal = os.open("journal", os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_DSYNC, 0o644)
         self.waiting: dict[int, socket.socket] = {}
 
@@ -143,9 +143,9 @@ class Member:
         return True
 
     def reload_if_changed(self) -> None:
-        configuration = read_file("corosync.conf")
-        if configuration != self.configuration and os.system("corosync-cfgtool -R") == 0:
-            self.configuration = configuration
+        """Compares the file with the loaded node list, because a failed reload also exits with 0."""
+        if re.findall(rb"^name: (.+)", read_file("corosync.conf"), re.MULTILINE) != self.nodes():
+            os.system("corosync-cfgtool -R")
 
     def serve(self, listener: socket.socket) -> None:
         clients: dict[int, socket.socket] = {}
