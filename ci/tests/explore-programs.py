@@ -3,7 +3,8 @@
 
 usage: ci/tests/explore-programs.py TRIBUNAL [--audit] [FILTER...]      (a filter is a part of a case's name)
 
-With --audit, `audit maelstrom` looks for each mistake too. All times are CPU-seconds, and include shrinking.
+With --audit, `audit maelstrom` looks for each mistake too. Times include shrinking. They are the CPU-seconds of
+the whole machine, so measure on an idle one.
 """
 
 import json
@@ -53,13 +54,19 @@ def build(source: Path, replacements: dict[str, str]) -> list[str]:
     return ["./node"]
 
 
+def busy_seconds() -> float:
+    """Returns the CPU time of the machine. `os.times` would miss the nodes that are killed with their world."""
+    user, nice, system = map(int, Path("/proc/stat").read_text().split()[1:4])
+    return (user + nice + system) / os.sysconf("SC_CLK_TCK")
+
+
 def run(verb: str, flags: str, program: list[str], folder: Path) -> tuple[dict[str, Any], float]:
     """Returns the last line of JSON, and the CPU time."""
     words = shlex.split(f"{verb} maelstrom --workload lin-kv --nodes 3 --jobs 1 --message-format json {flags} --")
-    before = sum(os.times()[2:4])
+    before = busy_seconds()
     ended = subprocess.run([TRIBUNAL, *words, *program], cwd=folder, capture_output=True, text=True, check=False)
     assert ended.returncode in (0, 1, 2), ended.stderr
-    return json.loads(ended.stdout.splitlines()[-1]), sum(os.times()[2:4]) - before
+    return json.loads(ended.stdout.splitlines()[-1]), busy_seconds() - before
 
 
 def passes(name: str) -> bool:
