@@ -4,6 +4,7 @@
 # usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all servers)
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 #        ci/servers.sh TRIBUNAL findings         the eight systems of docs/findings.md, which you install in those versions
+#        ci/servers.sh TRIBUNAL membership       the same for its audits with membership changes
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . ci/lib.sh
@@ -79,6 +80,17 @@ findings() {
     done
     still_fails harness/examples/subjects/{ceph,dqlite,etcd,nats,openbao,zookeeper}/*.txt
     still_fails harness/examples/subjects/{ovsdb,pysyncobj}/regressions/*.txt
+}
+
+membership() {
+    local subjects=harness/examples/subjects flags=(--self-test --virtual-time)
+    audit valid ovsdb/membership "${flags[@]}"
+    audit valid $subjects/dqlite/membership.toml "${flags[@]}"
+    audit valid $subjects/valkey/valkey.toml "${flags[@]}" --keys 8 --rate 20
+    audit valid $subjects/corosync/corosync.toml "${flags[@]}" --rate 25
+    audit valid $subjects/garage/garage.toml "${flags[@]}" --rate 10 --clients 5
+    still_fails $subjects/{corosync,garage,ovsdb}/*.txt $subjects/{rabbitmq,pg-auto-failover}/regressions/*.txt
+    audit valid $subjects/pg-auto-failover/formation.toml "${flags[@]}" --rate 5 --clients 4 --run-timeout 20m
 }
 
 ceph() {
