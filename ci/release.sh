@@ -20,11 +20,11 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
 if [ -z "$binary" ] && [ "$target" = "$host" ]; then
-    cargo build --release --locked
+    cargo build --release --locked --package tribunal
     binary=${CARGO_TARGET_DIR:-target}/release/tribunal
 elif [ -z "$binary" ] && [ "$target" = aarch64-unknown-linux-gnu ] && [ -z "${CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER:-}" ] &&
     ci/arm64/setup.sh; then
-    ci/arm64/cargo.sh build --profile dist --locked
+    ci/arm64/cargo.sh build --profile dist --locked --package tribunal
     binary=${ARM64:-target/arm64}/build/$target/dist/tribunal
 elif [ -z "$binary" ]; then
     # The host's `strip` may not know the target, so the profile strips instead.

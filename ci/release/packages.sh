@@ -9,7 +9,7 @@ unset RUSTFLAGS
 repository=$PWD
 export CARGO_TARGET_DIR=$PWD/target
 rm -rf target/package
-cargo package --workspace --exclude tribunal-test-needs --no-verify --allow-dirty --quiet
+cargo package --workspace --exclude tribunal-test-needs --exclude tribunal-workspace-hack --no-verify --allow-dirty --quiet
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 patches=()
