@@ -61,6 +61,7 @@ libraries       packages   90       known bugs of raft-rs, omnipaxos and openraf
 crates          packages   30       the output of `cargo package`, and the library's examples
 installs        packages   30       `cargo install --git` and `pip install`
 axum            packages   30       audits from a #[test]
+features        packages   20       each optional capability alone, and the errors without it
 cached          packages   20       the library's example on madsim
 columns         packages   20       Parquet against DuckDB, pandas and Polars
 tools           packages   20       the mutation tool, and that the benchmarks of other libraries compile
@@ -198,6 +199,7 @@ run_step() {
     crates) ci/release/packages.sh ;;
     installs) ci/release/installs.sh ;;
     axum) ci/tests/axum.sh ${QUICK:+mistakes a_missing_sync} ;;
+    features) ci/tests/features.sh --build ;;
     cached) cargo test --manifest-path harness/examples/library/Cargo.toml --target-dir target --locked --quiet -p cached ;;
     columns) ci/tests/columns.sh ;;
     tools) check_tools ;;
@@ -272,8 +274,8 @@ fi
 
 export QUICK='' SEED=${SEED:-$(date +%Y%m%d)}
 # Packages outside the workspace get its dev profile, so that they share its compiled dependencies.
-export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
-export CARGO_PROFILE_TEST_DEBUG_ASSERTIONS=true
+export CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_LTO=off CARGO_INCREMENTAL=0
+export CARGO_PROFILE_TEST_DEBUG_ASSERTIONS=true CARGO_PROFILE_TEST_CODEGEN_UNITS=1
 chosen=()
 for argument; do
     case $argument in
@@ -290,7 +292,7 @@ done
 
 # The steps of `packages` and `arm64` build their own programs.
 if [ -z "${TRIBUNAL:-}" ] && [ -n "$(printf '%s\n' "${chosen[@]}" | awk '$2 != "packages" && $2 != "arm64"')" ]; then
-    cargo build --release --locked --quiet
+    cargo build --release --locked --quiet --package tribunal
     export TRIBUNAL=$PWD/target/release/tribunal
 fi
 run_all < <(printf '%s\n' "${chosen[@]}")

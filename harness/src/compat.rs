@@ -1,8 +1,8 @@
 //! Paths of earlier releases, for items that have moved to other crates.
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub use crate::cli::run::mutation;
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub use tribunal_audit::{live::cross_replay, relay};
 pub use tribunal_simulator::{
     command, coverage, deadline, experiment, generator, investigate, judge, nearest, nemesis,
@@ -11,7 +11,7 @@ pub use tribunal_simulator::{
 };
 
 /// The interface between the engine and a running system, which is also in `tribunal::audit`.
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub(crate) mod system {
     pub use tribunal_audit::Availability;
     pub use tribunal_engine::run::system::{
@@ -30,7 +30,7 @@ pub(crate) mod system {
 
 /// The runtimes of protocol nodes: simulated, and as real processes.
 pub mod runtime {
-    #[cfg(feature = "cli")]
+    #[cfg(feature = "audit-core")]
     pub use tribunal_audit::live;
     pub use tribunal_simulator::runtime::{env, sim};
 }

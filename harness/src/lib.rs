@@ -3,13 +3,15 @@
 //!
 //! | you have | use | features |
 //! |---|---|---|
-//! | a server binary, such as a tokio service | [`audit()`](#a-real-binary) | default, or `audit` |
+//! | a server binary, such as a tokio service | [`audit()`](#a-real-binary) | default, or `audit-core` |
 //! | a protocol, or a library that does no I/O | [`simulate` and `explore`](#an-actor) | none |
 //! | tokio code that can be built on madsim | [`simulate_async`](#tokio-code-in-one-process) | none |
 //! | a data structure, or a test of your own | [`Recorder`](#a-recorded-history) | none |
 //!
-//! With `default-features = false`, a first build is much shorter. The other features are `html` (pages that
-//! draw a simulated failure), `models` (dates in history files), `stateright`, `columnar` and `cli`.
+//! With `default-features = false`, a first build is much shorter. `audit-core` leaves out `databases` (clients for SQL
+//! and S3), `fuse` (disk faults in real time) and `workers` (exploration on many machines); `audit` and `cli` include them.
+//! The other features are `html` (pages that draw a simulated failure), `models` (dates in history files), `stateright`
+//! and `columnar`. If you only check histories, depend on `tribunal-checkers` instead.
 //!
 //! # The model
 //!
@@ -158,15 +160,15 @@
 //! keeps going for ten minutes. `assert_valid` adds a failing seed to `tribunal-regressions.txt`, and runs it first from
 //! then on.
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub mod audit;
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub mod cli;
 mod compat;
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub mod engine;
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "audit-core")]
 pub use audit::{Audit, audit};
 #[doc(hidden)]
 pub use compat::*;
@@ -189,7 +191,7 @@ pub mod prelude {
 
     pub use crate::actor::NodeId;
     pub use crate::asynchronous::Failed;
-    #[cfg(feature = "cli")]
+    #[cfg(feature = "audit-core")]
     pub use crate::audit;
     pub use crate::{Random, Recorder, Spec, explore, simulate_async};
 }

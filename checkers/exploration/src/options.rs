@@ -39,6 +39,15 @@ pub struct SearchOptions {
 }
 
 impl SearchOptions {
+    /// Returns whether this process makes the search together with others.
+    #[doc(hidden)]
+    pub fn has_workers(&self) -> bool {
+        cfg_select! {
+            feature = "workers" => self.workers.is_some(),
+            _ => false,
+        }
+    }
+
     pub(super) fn has_checkpoints(&self) -> bool {
         self.storage
             .as_ref()

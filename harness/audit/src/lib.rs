@@ -19,6 +19,13 @@
     not(target_os = "linux"),
     allow(dead_code, unused_imports, reason = "audits of servers are left out")
 )]
+#![cfg_attr(
+    not(all(feature = "databases", feature = "fuse")),
+    allow(
+        dead_code,
+        reason = "shared modules have items that only these features use"
+    )
+)]
 
 mod command;
 mod compat;

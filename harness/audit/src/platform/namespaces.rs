@@ -61,6 +61,9 @@ pub fn has_namespaces(network: NetworkKind) -> Result<(), String> {
 
 /// Checks that this machine supports disk faults in real time. The error says why not.
 pub fn has_disks() -> Result<(), String> {
+    if !cfg!(feature = "fuse") {
+        return Err(disk::NEEDS_FEATURE.to_owned());
+    }
     has_device("/dev/fuse")?;
     match inside() {
         Some(_) => disk::probe(),

@@ -246,6 +246,12 @@ impl ClientTable {
         operations: &Operations,
         own_workloads: &[&str],
     ) -> Result<(), ConfigError> {
+        if !cfg!(feature = "databases") {
+            return Err(wrong(
+                url,
+                "client.url needs Tribunal's Cargo feature `databases`",
+            ));
+        }
         let protocol = Protocol::of(url.get_ref()).map_err(|why| wrong(url, why))?;
         if let Some(replica) = &self.replica {
             let why = "the URL of the replica must have the same protocol as that of the database";

@@ -4,28 +4,32 @@
 //! is in the audit's own namespace, so it always ends with the audit. In virtual time nothing is mounted, because the
 //! supervisor sees the node's calls. Both tell a [`Folder`](crate::platform::folder::Folder) of each change.
 
+#[cfg(feature = "fuse")]
 mod filesystem;
+#[cfg(feature = "fuse")]
+mod mount;
 mod outside;
+#[cfg(feature = "fuse")]
 mod state;
+#[cfg(feature = "fuse")]
 mod syncs;
+#[cfg(feature = "fuse")]
 mod volume;
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Once;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use fuser::{BackgroundSession, Config, MountOption, Session, SessionACL};
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_report::progress::note;
 use tribunal_virtual_time::hosts::{self, Host};
-use tribunal_virtual_time::nodes::{self, Disk, DiskFolder, DiskKind};
+use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
 
 pub(crate) use self::outside::OpenFiles;
-use self::volume::Volume;
-use super::folder::trash_of;
 pub(crate) use crate::platform::folder::{DiskOrder, DiskReport, clear};
+
+pub(super) const NEEDS_FEATURE: &str =
+    "disk faults in real time need Tribunal's Cargo feature `fuse`";
 
 /// The disk of a node. It ends when this is dropped, and the files remain.
 pub(crate) struct NodeDisk {
@@ -37,9 +41,10 @@ pub(crate) struct NodeDisk {
 }
 
 enum Backend {
+    #[cfg(feature = "fuse")]
     Mounted {
-        volume: Volume,
-        _session: BackgroundSession,
+        volume: volume::Volume,
+        _session: fuser::BackgroundSession,
     },
     World(Host, DiskKind),
 }
@@ -54,34 +59,9 @@ pub(crate) fn probe() -> Result<(), String> {
 }
 
 impl NodeDisk {
-    /// Replaces a folder by a disk with the same content, which threads of this process serve.
-    pub(crate) fn mount(folder: &Path) -> io::Result<Self> {
-        fs::create_dir_all(folder)?;
-        fs::create_dir_all(trash_of(folder))?;
-        let volume = Volume::new(File::open(folder)?, trash_of(folder));
-        let mut omission = None;
-        if let Err(why) = syncs::watch(folder, volume.weak_state()) {
-            static WARNING: Once = Once::new();
-            WARNING.call_once(|| {
-                note(&format!("warning: disks cannot see calls of sync and syncfs ({why}); a server that relies on them will lose data"));
-            });
-            omission = Some(Omission::SyncsNotSeen { why });
-        }
-
-        let mut config = Config::default();
-        config.mount_options = vec![
-            MountOption::FSName("tribunal".to_owned()),
-            MountOption::DefaultPermissions,
-        ];
-        // A node may run as another user.
-        config.acl = SessionACL::All;
-        let _session = Session::new(volume.clone(), folder, &config)?.spawn()?;
-        Ok(Self {
-            folder: folder.to_owned(),
-            trash: trash_of(folder),
-            omission,
-            backend: Backend::Mounted { volume, _session },
-        })
+    #[cfg(not(feature = "fuse"))]
+    pub(crate) fn mount(_: &std::path::Path) -> io::Result<Self> {
+        Err(io::Error::other(NEEDS_FEATURE))
     }
 
     /// Creates the folders of a disk with which a node is [added](nodes::add) to this world.
@@ -99,6 +79,7 @@ impl NodeDisk {
     /// Returns a path at which this process can read the files without FUSE, which hides their holes.
     pub(crate) fn backing_folder(&self) -> PathBuf {
         match &self.backend {
+            #[cfg(feature = "fuse")]
             Backend::Mounted { volume, .. } => volume.root(),
             Backend::World(..) => self.folder.clone(),
         }
@@ -114,12 +95,13 @@ impl NodeDisk {
         let text = serde_json::to_string(order)?;
         let reply = match &self.backend {
             Backend::World(host, kind) => nodes::order_disk(*host, *kind, text)?,
+            #[cfg(feature = "fuse")]
             Backend::Mounted { volume, .. } => {
                 if matches!(order, DiskOrder::PowerFailure { .. }) {
                     // Linux may still have changes of mapped memory, which must not arrive afterwards.
-                    rustix::fs::syncfs(File::open(&self.folder)?)?;
+                    rustix::fs::syncfs(fs::File::open(&self.folder)?)?;
                 }
-                volume.state().folder.obey(&text)?
+                nodes::Disk::obey(&mut volume.state().folder, &text)?
             }
         };
         Ok(serde_json::from_str(&reply)?)
@@ -128,6 +110,7 @@ impl NodeDisk {
     /// Makes each sync take this much longer.
     pub(crate) fn set_sync_delay(&self, delay: Duration) -> io::Result<()> {
         match &self.backend {
+            #[cfg(feature = "fuse")]
             Backend::Mounted { volume, .. } => volume.state().delay = delay,
             Backend::World(host, _) => hosts::slow_disk(*host, delay)?,
         }
@@ -139,133 +122,5 @@ impl Drop for NodeDisk {
     fn drop(&mut self) {
         // If this fails, the removed files stay with the node's data.
         let _ = fs::remove_dir_all(&self.trash);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt};
-
-    use rustix::fs::{
-        AtFlags, CWD, Mode, OFlags, RenameFlags, Timespec, Timestamps, renameat_with, utimensat,
-    };
-    use rustix::io::Errno;
-    use tempfile::TempDir;
-    use tribunal_engine::plan::nemesis::DiskLoss;
-    use tribunal_test_needs::needs;
-
-    use super::*;
-
-    /// Returns an empty disk, and the folder that contains it.
-    fn mounted() -> (NodeDisk, TempDir) {
-        let place = tempfile::tempdir().unwrap();
-        (NodeDisk::mount(&place.path().join("n1")).unwrap(), place)
-    }
-
-    #[needs(fuse, root)]
-    #[test]
-    fn files_keep_what_was_synced_wherever_they_are_moved() {
-        let (disk, _place) = mounted();
-        let at = |name: &str| disk.folder.join(name);
-        fs::create_dir(at("old")).unwrap();
-        fs::write(at("old/file"), "synced").unwrap();
-        let open = File::open(at("old/file")).unwrap();
-        open.sync_all().unwrap();
-        fs::rename(at("old"), at("new")).unwrap();
-        fs::hard_link(at("new/file"), at("link")).unwrap();
-        fs::remove_file(at("new/file")).unwrap();
-        fs::write(at("new/file"), "").unwrap();
-        for folder in ["", "new"] {
-            File::open(at(folder)).unwrap().sync_all().unwrap();
-        }
-        fs::write(at("new/file"), "lost").unwrap();
-        assert_eq!(io::read_to_string(open).unwrap(), "synced");
-
-        let failure = DiskOrder::PowerFailure {
-            loss: DiskLoss::All,
-            seed: 0,
-        };
-        assert!(disk.order(&failure).unwrap().lost > 0);
-        assert_eq!(fs::read_to_string(at("link")).unwrap(), "synced");
-        assert_eq!(fs::read_to_string(at("new/file")).unwrap(), "");
-    }
-
-    /// This is what `std::filesystem::remove_all` does. Linux asks for the entries of this folder in several parts.
-    #[needs(fuse, root)]
-    #[test]
-    fn a_folder_can_be_emptied_while_it_is_read() {
-        let (disk, _place) = mounted();
-        for number in 0..600 {
-            let name = format!("{number:0100}");
-            fs::write(disk.folder.join(name), "").unwrap();
-        }
-        let removed = fs::read_dir(&disk.folder)
-            .unwrap()
-            .map(|entry| fs::remove_file(entry.unwrap().path()).unwrap());
-        assert_eq!(removed.count(), 600);
-        assert_eq!(fs::read_dir(&disk.folder).unwrap().count(), 0);
-    }
-
-    /// `O_PATH` makes Linux remember the removed folder, but our disk does not.
-    #[needs(fuse, root)]
-    #[test]
-    fn a_folder_that_takes_the_place_of_another_is_not_that_one() {
-        let (disk, _place) = mounted();
-        let at = |name: &str| disk.folder.join(name);
-        for flags in [OFlags::RDONLY, OFlags::PATH] {
-            fs::create_dir(at("wal")).unwrap();
-            let old = rustix::fs::open(at("wal"), flags, Mode::empty()).unwrap();
-            fs::remove_dir(at("wal")).unwrap();
-            fs::create_dir(at("wal")).unwrap();
-            fs::write(at("wal/0"), "new").unwrap();
-            assert_eq!(fs::read_to_string(at("wal/0")).unwrap(), "new");
-            assert_eq!(rustix::fs::fstat(&old).unwrap().st_nlink, 0);
-            drop(old);
-            fs::remove_dir_all(at("wal")).unwrap();
-        }
-    }
-
-    #[needs(fuse, root)]
-    #[test]
-    fn files_change_places_and_links_have_times() {
-        let (disk, _place) = mounted();
-        let at = |name: &str| disk.folder.join(name);
-        fs::write(at("one"), "1").unwrap();
-        fs::write(at("two"), "2").unwrap();
-        let rename = |flags| renameat_with(CWD, at("one"), CWD, at("two"), flags);
-        assert_eq!(rename(RenameFlags::NOREPLACE), Err(Errno::EXIST));
-        rename(RenameFlags::EXCHANGE).unwrap();
-        assert_eq!(fs::read_to_string(at("one")).unwrap(), "2");
-        assert_eq!(fs::read_to_string(at("two")).unwrap(), "1");
-
-        // A link may point to a path that does not exist.
-        std::os::unix::fs::symlink("nowhere", at("link")).unwrap();
-        let time = Timespec {
-            tv_sec: 7,
-            tv_nsec: 0,
-        };
-        let times = Timestamps {
-            last_access: time,
-            last_modification: time,
-        };
-        utimensat(CWD, at("link"), &times, AtFlags::SYMLINK_NOFOLLOW).unwrap();
-        assert_eq!(fs::symlink_metadata(at("link")).unwrap().mtime(), 7);
-    }
-
-    #[needs(fuse, root)]
-    #[test]
-    fn an_open_file_can_be_changed_when_its_name_is_gone() {
-        let (disk, _place) = mounted();
-        let path = disk.folder.join("file");
-        fs::write(&path, "").unwrap();
-        let file = File::options().write(true).open(&path).unwrap();
-        fs::remove_file(&path).unwrap();
-
-        file.set_permissions(fs::Permissions::from_mode(0o600))
-            .unwrap();
-        std::os::unix::fs::fchown(&file, None, None).unwrap();
-        file.set_len(7).unwrap();
-        let metadata = file.metadata().unwrap();
-        assert_eq!((metadata.mode() & 0o777, metadata.len()), (0o600, 7));
     }
 }

@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
-use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::error::Error;
 use super::http::After;
-use crate::config::database::url::split_port;
+#[cfg(feature = "databases")]
+use super::tls;
 
 /// The most bytes of one read. System calls are expensive in virtual time.
 pub(super) const BUFFER_BYTES: usize = 256 << 10;
@@ -27,7 +26,8 @@ impl Stream for TcpStream {
     }
 }
 
-impl Stream for StreamOwned<ClientConnection, TcpStream> {
+#[cfg(feature = "databases")]
+impl Stream for tls::TlsStream {
     fn socket(&self) -> &TcpStream {
         &self.sock
     }
@@ -38,7 +38,8 @@ pub(super) struct Connections {
     /// The idle connections, by their addresses.
     pub(super) idle: BTreeMap<String, BufReader<Box<dyn Stream>>>,
     timeout: Option<Duration>,
-    tls: Option<Arc<ClientConfig>>,
+    #[cfg(feature = "databases")]
+    tls: Option<tls::Config>,
     /// True if the last reply ended with its connection.
     pub(super) was_unframed: bool,
     /// True once the server has chosen a coding that cannot be decoded, as it may without `Accept-Encoding`.
@@ -54,50 +55,19 @@ impl Connections {
     }
 
     /// Encrypts new connections. Certificates are verified against those of the system, or those in `SSL_CERT_FILE`.
+    #[cfg(feature = "databases")]
     pub(super) fn use_tls(&mut self) -> Result<(), String> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if roots.is_empty() {
-            return Err(
-                "no trusted certificates were found; set SSL_CERT_FILE to a PEM file with them"
-                    .to_owned(),
-            );
-        }
-
-        #[allow(
-            deprecated,
-            reason = "sqlx uses this provider too, and the other one takes minutes to build"
-        )]
-        let builder =
-            ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-        let builder = builder
-            .with_safe_default_protocol_versions()
-            .map_err(|it| it.to_string())?;
-        self.tls = Some(
-            builder
-                .with_root_certificates(roots)
-                .with_no_client_auth()
-                .into(),
-        );
+        self.tls = Some(tls::config()?);
         Ok(())
     }
 
     fn open(&self, address: &str) -> io::Result<Box<dyn Stream>> {
-        let mut socket = connect(address, self.timeout)?;
-        let Some(config) = &self.tls else {
-            return Ok(Box::new(socket));
-        };
-
-        let host = split_port(address).0.trim_matches(['[', ']']).to_owned();
-        let session = ClientConnection::new(
-            Arc::clone(config),
-            host.try_into().map_err(io::Error::other)?,
-        );
-        let mut session = session.map_err(io::Error::other)?;
-        session
-            .complete_io(&mut socket)
-            .map_err(|error| io::Error::other(tls_error(&error)))?;
-        Ok(Box::new(StreamOwned::new(session, socket)))
+        let socket = connect(address, self.timeout)?;
+        #[cfg(feature = "databases")]
+        if let Some(config) = &self.tls {
+            return Ok(Box::new(tls::handshake(config, address, socket)?));
+        }
+        Ok(Box::new(socket))
     }
 
     /// Writes a request once, and reads its reply.
@@ -133,21 +103,6 @@ impl Connections {
         self.was_unframed = after == After::Unframed;
         Ok(reply)
     }
-}
-
-/// Describes a failed handshake, with its usual cause.
-pub(super) fn tls_error(error: &io::Error) -> String {
-    let cause = match error.get_ref().and_then(|it| it.downcast_ref()) {
-        Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
-            " (a private CA needs SSL_CERT_FILE)"
-        }
-        Some(rustls::Error::InvalidCertificate(CertificateError::Other(_))) => {
-            " (it must have version 3, and must not be a CA)"
-        }
-        Some(rustls::Error::InvalidMessage(_)) => " (this port may not use TLS)",
-        _ => "",
-    };
-    format!("TLS: {error}{cause}")
 }
 
 /// Returns whether the server has neither closed an idle connection nor sent anything on it, such as a 408.

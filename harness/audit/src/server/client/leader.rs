@@ -15,8 +15,10 @@ use std::time::Duration;
 use anyhow::Context;
 use serde_json::Value as Json;
 
-use super::database::Target;
+#[cfg(feature = "databases")]
+use super::database_client::Target;
 use super::request::Template;
+#[cfg(feature = "databases")]
 use super::sql::SqlClient;
 use super::{Client, Error};
 use crate::config::reply::{Condition, Reply};
@@ -37,7 +39,8 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
     let count = variables.len() / nodes.len();
     let variables = (0..nodes.len()).map(|index| &variables[index * count..][..count]);
 
-    let Some(table) = tables.leader.as_ref().map(|table| table.get_ref()) else {
+    #[cfg(feature = "databases")]
+    if tables.leader.is_none() {
         let targets = variables.map(|it| Target::new(tables, WATCH, it));
         let targets = targets
             .collect::<Result<Vec<_>, _>>()
@@ -47,8 +50,13 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
             .collect::<Result<Vec<_>, _>>()
             .map_err(anyhow::Error::msg)?;
         return poll(&nodes, |index| clients[index].leads());
-    };
+    }
 
+    let table = tables
+        .leader
+        .as_ref()
+        .context("[leader] is missing")?
+        .get_ref();
     let (request, when) = table
         .request
         .as_ref()

@@ -12,8 +12,11 @@
 //! placeholders. The audit enforces the timeout by killing it.
 
 mod connections;
+#[cfg(feature = "databases")]
 mod credentials;
 pub(super) mod database;
+#[cfg(feature = "databases")]
+mod database_client;
 mod error;
 mod http;
 pub(super) mod leader;
@@ -22,10 +25,14 @@ mod redirect;
 mod redis;
 mod request;
 pub(super) mod results;
+#[cfg(feature = "databases")]
 mod s3;
+#[cfg(feature = "databases")]
 mod sql;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "databases")]
+mod tls;
 
 use std::io::{self, BufRead, BufReader, Write};
 
@@ -33,8 +40,7 @@ use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
 use self::connections::{BUFFER_BYTES, Connections};
-use self::database::{Database, Task};
-use self::error::{Error, SetupError};
+use self::error::Error;
 use self::http::{After, Headers};
 use self::redirect::Target;
 use self::request::{Placeholders, Template};
@@ -60,6 +66,7 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
     if workload == membership::ASK {
         return membership::ask(&settings.tables, variables);
     }
+    #[cfg(feature = "databases")]
     if settings.tables.client.get_ref().url.is_some() {
         return run_database(settings, workload, variables).map_err(anyhow::Error::msg);
     }
@@ -68,8 +75,13 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
     Ok(serve(|call| client.perform(call))?)
 }
 
+#[cfg(feature = "databases")]
 fn run_database(settings: &Settings, workload: &str, variables: &[String]) -> Result<(), String> {
-    let target = database::Target::new(&settings.tables, workload, variables)?;
+    use self::database::Task;
+    use self::database_client::Database;
+    use self::error::SetupError;
+
+    let target = database_client::Target::new(&settings.tables, workload, variables)?;
     let client: &mut dyn Database = if target.url.protocol.is_sql() {
         &mut sql::SqlClient::new(&target)?
     } else {
@@ -77,14 +89,14 @@ fn run_database(settings: &Settings, workload: &str, variables: &[String]) -> Re
     };
 
     let done = match target.options.task {
-        Task::Health => database::check_health(client),
-        Task::Create => database::create(
+        Task::Health => database_client::check_health(client),
+        Task::Create => database_client::create(
             client,
             settings.tables.is_attached(),
             settings.health_timeout(),
         ),
-        Task::AwaitTable => database::await_table(client, settings.health_timeout()),
-        Task::Remove => database::remove_at_end(client),
+        Task::AwaitTable => database_client::await_table(client, settings.health_timeout()),
+        Task::Remove => database_client::remove_at_end(client),
         Task::Operations | Task::Leader => {
             let served = serve(|call| {
                 outcome(

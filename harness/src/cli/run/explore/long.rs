@@ -134,7 +134,17 @@ impl Args {
 
         let mut options = self.options()?;
         options.shard = long.shard;
-        options.workers = long.workers()?;
+        match long.workers()? {
+            #[cfg(feature = "workers")]
+            Some(workers) => options.workers = Some(workers),
+            #[cfg(not(feature = "workers"))]
+            Some(_) => {
+                return Err(Failure::usage(
+                    "--worker needs Tribunal's Cargo feature `workers`",
+                ));
+            }
+            None => {}
+        }
         options.storage = checkpoints
             .or(run_folder.map(|folder| folder.join("states")))
             .map(|folder| Storage {

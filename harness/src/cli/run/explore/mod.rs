@@ -122,7 +122,7 @@ fn one_search(
     let options = args.options_with_storage(reporter.publisher.path())?;
 
     let mut watcher = args.watcher(args.time);
-    watcher.has_peers = options.workers.is_some();
+    watcher.has_peers = options.has_workers();
     let mut searched = FinishedSearch::run(args, protocol, options, &mut watcher)?;
     // Recommended searches have bounds within which leases are safe without a clock.
     if args.search.is_none() {

@@ -189,13 +189,13 @@ impl Outcome {
     fn next_command(&self, protocol: &Protocol) -> String {
         let unfinished = self.main.as_ref().filter(|it| it.explored.cut.is_some());
         if unfinished.and_then(checkpoint_folder).is_some() {
-            let has_workers = unfinished.is_some_and(|it| it.options.workers.is_some());
+            let has_workers = unfinished.is_some_and(|it| it.options.has_workers());
             return format!(
                 "the same command with --resume{}",
                 if has_workers { ", on all workers" } else { "" }
             );
         }
-        if unfinished.is_some_and(|it| it.options.workers.is_some()) {
+        if unfinished.is_some_and(|it| it.options.has_workers()) {
             return "the same command on all workers, with --checkpoint DIR --resume".to_owned();
         }
         let protocol = shown_name(protocol.name);

@@ -17,7 +17,7 @@ use crate::output::shown;
 use crate::server::client::connections::Connections;
 use crate::server::client::error::{Error, SetupError};
 use crate::server::client::http::{self, Response};
-use crate::server::client::{credentials, database, redirect};
+use crate::server::client::{credentials, database_client, redirect};
 
 pub(super) struct Bucket {
     /// Requests go to its first address.
@@ -38,7 +38,7 @@ pub(super) enum S3Error {
 }
 
 impl Bucket {
-    pub(super) fn new(url: &Url, target: &database::Target<'_>) -> Result<Self, String> {
+    pub(super) fn new(url: &Url, target: &database_client::Target<'_>) -> Result<Self, String> {
         let mut connections = Connections::new(target.timeout());
         if url.scheme == "s3+https" {
             connections.use_tls()?;

@@ -14,7 +14,7 @@ use md5::{Digest, Md5};
 use serde_json::Value as Json;
 
 use self::bucket::{Bucket, S3Error};
-use super::database::{Database, Target};
+use super::database_client::{Database, Target};
 use super::error::{Error, SetupError};
 use super::http::Response;
 

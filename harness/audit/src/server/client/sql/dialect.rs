@@ -10,7 +10,7 @@ use super::errors::SqlError;
 use crate::config::database::statements::Statements;
 use crate::config::database::url::Protocol;
 use crate::config::placeholders::replace_placeholders;
-use crate::server::client::database::Target;
+use crate::server::client::database_client::Target;
 
 /// The placeholders of one statement, each with its SQL literal.
 pub(super) type Arguments<'a> = &'a [(&'a str, &'a str)];

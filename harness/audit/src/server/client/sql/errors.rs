@@ -6,8 +6,8 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use crate::config::database::url::Protocol;
 use crate::output::shown;
-use crate::server::client::connections::tls_error;
 use crate::server::client::error::SetupError;
+use crate::server::client::tls::tls_error;
 
 /// The errors that mean that a transaction was rolled back, even in reply to `COMMIT`.
 ///

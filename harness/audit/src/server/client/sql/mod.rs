@@ -25,7 +25,7 @@ use self::errors::SqlError;
 use self::servers::Role;
 use self::setup::Setup;
 use self::transaction::{Progress, Transaction};
-use super::database::{Database, Target};
+use super::database_client::{Database, Target};
 use super::error::{Error, SetupError};
 use crate::statement_log::StatementLog;
 
