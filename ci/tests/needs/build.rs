@@ -1,13 +1,21 @@
 //! Asks the machine what it has, and passes the answers to the macro. Nothing here runs Tribunal's own code.
 
 use std::env;
+use std::ffi::{c_int, c_long};
 use std::fs::{self, File};
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
 /// The programs that the shell scripts in tests may use.
 const SHELL_PROGRAMS: &str = "bash cat cp dirname env grep mkfifo printf setsid sh sleep tar true";
 
-fn main() {
+/// The argument with which this program starts itself to try ptrace.
+const TRACE_ME: &str = "--trace-me";
+
+fn main() -> ExitCode {
+    if env::args().any(|argument| argument == TRACE_ME) {
+        return trace_me();
+    }
+
     let has_shell = SHELL_PROGRAMS.split(' ').all(is_on_path);
     let has_namespaces = has_shell && succeeds("unshare -Urnmpf --mount-proc true");
     let required_in_ci = [
@@ -43,6 +51,7 @@ fn main() {
         let names: Vec<_> = needs.map(|(name, _)| *name).collect();
         println!("cargo::rustc-env={variable}={}", names.join(","));
     }
+    ExitCode::SUCCESS
 }
 
 fn succeeds(command: &str) -> bool {
@@ -66,5 +75,32 @@ fn can_trace() -> bool {
     cfg!(any(target_arch = "x86_64", target_arch = "aarch64"))
         && version.ge([5, 12])
         && setting("seccomp/actions_avail").contains("trace")
-        && setting("yama/ptrace_scope").trim() != "3"
+        && child_can_be_traced()
+}
+
+/// Tries ptrace in a user namespace, as audits use it. A child makes the call, because a seccomp filter may kill the caller.
+fn child_can_be_traced() -> bool {
+    let program = env::current_exe().expect("the build script has a path");
+    // With `--fork`, the tracer is in the namespace too.
+    let output = Command::new("unshare")
+        .args(["-Ur", "--fork"])
+        .arg(program)
+        .arg(TRACE_ME)
+        .output();
+    output.is_ok_and(|output| output.status.success())
+}
+
+/// Makes the parent the tracer of this process.
+#[expect(unsafe_code, reason = "the standard library has no ptrace")]
+fn trace_me() -> ExitCode {
+    const PTRACE_TRACEME: c_int = 0;
+    unsafe extern "C" {
+        fn ptrace(request: c_int, ...) -> c_long;
+    }
+
+    // SAFETY: this request ignores the other arguments, and touches no memory.
+    match unsafe { ptrace(PTRACE_TRACEME, 0, 0_usize, 0_usize) } {
+        0 => ExitCode::SUCCESS,
+        _ => ExitCode::FAILURE,
+    }
 }
