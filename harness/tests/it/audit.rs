@@ -5,21 +5,8 @@ use std::path::{Path, PathBuf};
 
 use tribunal_test_needs::needs;
 
+use crate::examples::example;
 use crate::invocation::{Ended, Place};
-
-/// Returns the path of an example. A plain `cargo test` builds it next to the tested program, but `cargo test` with
-/// selected tests does not.
-pub(crate) fn example(name: &str) -> String {
-    let tribunal = Path::new(env!("CARGO_BIN_EXE_tribunal"));
-    let example = tribunal.with_file_name("examples").join(name);
-    let example = example.display().to_string();
-    let build = format!("cargo build -p tribunal --profile test --example {name}");
-    assert!(
-        Path::new(&example).exists(),
-        "{example} is missing: build it with `{build}`"
-    );
-    example
-}
 
 /// Returns the command for an example program in Rust.
 pub(crate) fn rust(program: &str) -> String {

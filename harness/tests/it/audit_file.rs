@@ -1,25 +1,18 @@
 //! `tribunal audit file`: a subject that a file describes passes under every fault, and its broken variants fail.
 //! Errors in the file, the nodes or the client are reported.
 
-use std::path::Path;
 use std::process::Command;
 
 use tribunal_test_needs::needs;
 
 use crate::audit::says;
+use crate::examples::example;
 use crate::failures::kept;
 use crate::invocation::{Ended, Place};
 
-/// Returns the path of the example store, which cargo builds next to the tested program.
+/// Returns the path of the example store.
 pub(crate) fn subject() -> String {
-    let tribunal = Path::new(env!("CARGO_BIN_EXE_tribunal"));
-    let example = tribunal.with_file_name("examples").join("subject");
-    assert!(
-        example.exists(),
-        "{} is missing: build it with `cargo build -p tribunal --profile test --example subject`",
-        example.display()
-    );
-    example.display().to_string()
+    example("subject")
 }
 
 /// Returns a file for the store, with a fault in its nodes and one in its client.

@@ -16,7 +16,7 @@ use tribunal_protocols::contract::Configuration;
 
 use super::probe::{Probe, Probes};
 use super::{Runtime, Step, conforms};
-use crate::audit::example;
+use crate::examples::example;
 
 /// The node that clients ask and that faults affect.
 const FIRST: NodeId = NodeId(0);
