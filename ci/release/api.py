@@ -14,6 +14,9 @@ aliases are followed across crates, and a type keeps its released name in signat
 renamed as long as its old paths lead to it. (cargo-semver-checks reports an item that moved to another crate as
 missing.) Not covered: the `columnar` feature, types without a public path, and the auto traits of hidden types.
 
+It also fails if a new documented type could never grow: a struct needs a private field or `#[non_exhaustive]`, and an
+enum needs `#[non_exhaustive]`.
+
 At a release, --write adds the facts about documented items: those that a public crate exports without `doc(hidden)`.
 It never removes a promise, and writes nothing if the check fails.
 """
@@ -470,6 +473,20 @@ def breaks(released: set[str], current: set[str]) -> list[str]:
     return found
 
 
+def new_exhaustive_types(library: Library, released: set[str]) -> list[str]:
+    """Describes each documented type that no release has, and to which a field or a variant could not be added."""
+    known = {subject(fact) for fact in released if fact.startswith(("struct ", "enum "))}
+    found = []
+    for item, name in library.names.items():
+        if item.kind not in ("struct", "enum") or name in known or not library.is_documented(item):
+            continue
+        facts = Printer(library, item.crate).facts(item, name)
+        if any(fact.startswith((f"literal {name} ", f"exhaustive {name}: ")) for fact in facts):
+            alternative = " or a private field" if item.kind == "struct" else ""
+            found.append(f"new {item.kind} {name} needs #[non_exhaustive]{alternative}")
+    return sorted(found)
+
+
 def run_rustdoc() -> Path:
     folder = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "doc"
     folder.mkdir(parents=True, exist_ok=True)
@@ -487,16 +504,17 @@ done
 RUSTC_BOOTSTRAP=1 exec rustdoc {RUSTDOC_FLAGS} --out-dir "$(dirname "$0")/doc" "$@"
 """)
     wrapper.chmod(0o755)
-    command = ["cargo", "test", "--quiet", "--workspace", "--exclude", "tribunal-test-needs", "--doc"]
+    excluded = ["--exclude", "tribunal-test-needs", "--exclude", "tribunal-workspace-hack"]
+    command = ["cargo", "test", "--quiet", "--workspace", *excluded, "--doc"]
     subprocess.run(command, cwd=ROOT, env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
     return folder
 
 
 def check(listing: Path, folder: Path, *, write: bool) -> list[str]:
-    """Returns the broken promises. If there are none, `write` adds the documented API to the listing."""
+    """Returns the broken promises and the new exhaustive types. If there are none, `write` adds the documented API."""
     released = read_listing(listing)
     library = Library(folder, released)
-    found = breaks(released, facts_of(library, with_hidden=True))
+    found = breaks(released, facts_of(library, with_hidden=True)) + new_exhaustive_types(library, released)
     if write and not found:
         write_listing(listing, released | facts_of(library, with_hidden=False))
     return found
@@ -509,7 +527,7 @@ def main() -> int:
     args = parser.parse_args()
 
     found = check(LISTING, args.json or run_rustdoc(), write=args.write)
-    print(*found, f"{len(found)} facts about the released API no longer hold", sep="\n")
+    print(*found, f"{len(found)} errors in the public API", sep="\n")
     return 1 if found else 0
 
 
