@@ -21,6 +21,10 @@ jobs:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory '*'
       - run: rustup component add clippy
+      - uses: Swatinem/rust-cache@v2
+        with: {key: '${{ matrix.group }}'}
+      # The cache keeps these folders without their files.
+      - run: rm -rf target/axe target/linters target/tools
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.group == 'audits'
       - run: ci/nightly.sh ${{ matrix.group }}
