@@ -8,6 +8,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use tribunal_engine::plan::declarations::{Declarations, Effect};
 use tribunal_engine::plan::generator::{Call, Generator, once, phases};
 use tribunal_engine::plan::workload::{Entry, Options, Workload};
 use tribunal_histories::{History, Kind, Logs, SortedMap, Value};
@@ -92,7 +93,8 @@ impl Conditions {
         let is_early = |position| {
             let event = history.record(position);
             let is_late = healed_at_ns.is_some() && event.time_ns >= healed_at_ns;
-            event.kind == Kind::Ok && &*event.function != "read" && !is_late
+            let effect = Declarations::default().of(&event.function).effect;
+            event.kind == Kind::Ok && effect != Effect::Read && !is_late
         };
         (self.ends_with_updates || self.calls.is_some()) && (0..history.len()).any(is_early)
     }

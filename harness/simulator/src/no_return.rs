@@ -9,6 +9,7 @@
 
 use tribunal_checkers::Answer;
 use tribunal_engine::judge::{LIVENESS, violated_by};
+use tribunal_engine::plan::declarations::defaults::is_named_read;
 use tribunal_exploration::{Recovery, ending, recovery};
 use tribunal_histories::{EventRecord, Kind, Trace, TraceLine};
 use tribunal_protocols::any::{AnyDatum, Implementation};
@@ -53,7 +54,7 @@ pub(crate) fn point_of_no_return(
     let function = protocol
         .client_event(0, &request, Kind::Invoke, None)
         .function;
-    if !is_liveness && !function.contains("read") {
+    if !is_liveness && !is_named_read(&function) {
         return None;
     }
 

@@ -20,6 +20,7 @@
 use serde::Serialize;
 use tribunal_checkers::{Answer, CheckRequest, Limits};
 use tribunal_engine::judge::{Judged, broken_isolation, judges_ends, violated_by};
+use tribunal_engine::plan::declarations::defaults::is_named_read;
 use tribunal_exploration::{Cut, MessageScope, Progress};
 use tribunal_histories::{EventRecord, Trace, TraceHeader};
 use tribunal_protocols::any::Implementation;
@@ -376,7 +377,7 @@ fn name_without_contents(step: &Step) -> Option<String> {
     }
 }
 
-/// Returns whether an event belongs to a change. The names of all other operations end in `read`.
+/// Returns whether an event belongs to a change.
 fn is_of_change(event: &EventRecord) -> bool {
-    !event.function.ends_with("read")
+    !is_named_read(&event.function)
 }

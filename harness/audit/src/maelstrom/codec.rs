@@ -1,7 +1,9 @@
 //! The workloads in Maelstrom's protocol: the request for each call, and the result of each reply.
 
 use serde_json::{Value as Json, json};
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Call;
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::workload::{Entry, System, UnknownWorkload, kafka, transactions};
 use tribunal_histories::Value;
 
@@ -157,6 +159,15 @@ impl WorkloadCodec {
         let neighbours = || topology.neighbours(members);
         (self.name == "broadcast")
             .then(|| json!({"type": "topology", "msg_id": 2, "topology": neighbours()}))
+    }
+
+    /// Returns whether `--level` applies to the workload.
+    pub fn has_isolation_levels(&self) -> bool {
+        ModelTraits::of(self.workload().model).has_isolation_levels
+    }
+
+    pub(super) fn declarations(&self) -> Declarations {
+        Declarations::built_in(self.workload())
     }
 
     /// Returns the workload: what clients do, and how that is judged.

@@ -150,6 +150,7 @@ impl Plan {
                 (0..self.options.concurrency).map(|it| NodeId::from_index(it % nodes)),
             ),
             depth,
+            declarations: self.world.codec.declarations(),
             operations_max: self.options.operations,
             start_us,
             keeps_rate: false,

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use tribunal_engine::judge::obligation::{Counts, Obligation};
 use tribunal_engine::plan::affinity::Affinity;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::plan::workload::Entry;
 use tribunal_engine::run::system::RunLog;
@@ -19,7 +20,8 @@ const FAILURES_MIN: u64 = 5;
 /// Adds the counts for each kind of operation that the workload depends on.
 pub(super) fn count(log: &RunLog, workload: &Entry, affinity: Affinity, counts: &mut Counts) {
     for &name in workload.evidence.iter().copied().flatten() {
-        let (successes, failures) = after_restarts(log, name, affinity);
+        let may_be_refused = Declarations::built_in(workload).of(name).may_be_refused();
+        let (successes, failures) = after_restarts(log, name, may_be_refused, affinity);
         if successes > 0 || failures >= FAILURES_MIN {
             let any_of = vec![name.to_owned()];
             counts.add(Obligation::AfterRestart { any_of }, successes);
@@ -29,7 +31,12 @@ pub(super) fn count(log: &RunLog, workload: &Entry, affinity: Affinity, counts: 
 
 /// Counts the successes and failures of an operation at restarted nodes that had accepted it before. A success also
 /// counts at a node that had only refused it, because that node has taken over.
-fn after_restarts(log: &RunLog, name: &str, affinity: Affinity) -> (u64, u64) {
+fn after_restarts(
+    log: &RunLog,
+    name: &str,
+    may_be_refused: bool,
+    affinity: Affinity,
+) -> (u64, u64) {
     let mut restarts = log.faults().iter().filter_map(|(_, fault)| match fault {
         Fault::Restart { nodes } => Some(nodes),
         _ => None,
@@ -64,8 +71,7 @@ fn after_restarts(log: &RunLog, name: &str, affinity: Affinity) -> (u64, u64) {
                 refused.remove(&node);
             }
         } else if restarted.contains(&node) {
-            // A compare-and-set may be refused by right.
-            failures += u64::from(event.kind == Kind::Info || name != "cas");
+            failures += u64::from(event.kind == Kind::Info || !may_be_refused);
         } else if !has_faults && !accepted.contains(&node) {
             refused.insert(node);
         }

@@ -3,45 +3,35 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer};
+use tribunal_engine::plan::declarations::defaults::usual_name;
+use tribunal_engine::plan::declarations::{Declarations, Returns};
 use tribunal_engine::plan::generator::Call;
-use tribunal_engine::plan::workload::{self, Entry, kafka, large_values, transactions};
+use tribunal_engine::plan::workload::{kafka, large_values, transactions};
 use tribunal_histories::{Kind, Value};
-
-use crate::config::operations::operations;
-
-/// Returns whether the user defined the workload, so that its operations are not known here.
-pub(crate) fn is_own(workload: &Entry) -> bool {
-    operations(workload).is_empty()
-}
-
-fn has_large_values(workload: &Entry) -> bool {
-    large_values::WRITES.iter().any(|it| it.0 == workload.name)
-}
 
 /// Returns the expected form of an operation's result, in words, and whether a value has that form. Forms that the
 /// workload itself checks are accepted here.
-fn result(workload: &Entry, value: &Value) -> (&'static str, bool) {
+fn result(workload: Declarations, returns: Returns, value: &Value) -> (&'static str, bool) {
     let is_value = |it: &Value| {
-        it.as_int().is_some() || has_large_values(workload) && large_values::is_expanded(it)
+        it.as_int().is_some() || workload.large_write.is_some() && large_values::is_expanded(it)
     };
     let (is_null, is_number) = (value.is_nil(), is_value(value));
     let mut items = value.as_items().into_iter().flatten();
     let is_list = value.as_items().is_some() && items.all(is_value);
-    match workload.name {
-        "register" | "kv" => ("a number, or null", is_number || is_null),
-        "append" => ("a list of numbers, or null", is_list || is_null),
-        "set" | "broadcast" => ("a list of numbers", is_list),
-        "counter" | "fenced-lock" => ("a number", is_number),
-        "bank" => (
-            "a map from account to balance",
-            matches!(value, Value::Map(_)),
-        ),
-        "txn-list-append" => ("the transaction with the lists that were read", true),
-        "txn-rw-register" | "long-fork" => {
-            ("the transaction with the numbers that were read", true)
-        }
-        "unique-ids" => ("an identifier", !is_null),
-        "queue" => ("a number, null, or a list", is_number || is_null || is_list),
+    let is_map = matches!(value, Value::Map(_));
+
+    match returns {
+        Returns::Number => ("a number", is_number),
+        Returns::NumberOrNull => ("a number, or null", is_number || is_null),
+        Returns::List => ("a list", value.as_items().is_some()),
+        Returns::Map => ("a map", is_map),
+        Returns::Numbers => ("a list of numbers", is_list),
+        Returns::NumbersOrNull => ("a list of numbers, or null", is_list || is_null),
+        Returns::Elements => ("a number, null, or a list", is_number || is_null || is_list),
+        Returns::Identifier => ("an identifier", !is_null),
+        Returns::Balances => ("a map from account to balance", is_map),
+        Returns::ListSteps => ("the transaction with the lists that were read", true),
+        Returns::RegisterSteps => ("the transaction with the numbers that were read", true),
         _ => ("the result of the operation", true),
     }
 }
@@ -88,36 +78,18 @@ enum ReplyKind {
     Info,
 }
 
-/// Returns an operation that changes little or nothing. It shows whether the client answers at all.
-pub(crate) fn warm_up_call(workload: &Entry) -> Call {
-    match workload.evidence {
-        [["generate"]] => Call::new("generate", Value::Nil, Value::Nil),
-        [["send"], ..] => Call::new("assign", Value::Nil, Value::list(["0".into()])),
-        // No client holds the lock yet.
-        [["acquire"], ..] => Call::new("release", Value::Nil, Value::Nil),
-        [_, ["local-read"]] => Call::new("local-read", Value::Nil, Value::Nil),
-        [["enqueue"], ..] => Call::new("dequeue", Value::Nil, Value::Nil),
-        [["txn"], ..] => {
-            let read = Value::list([Value::text("r"), Value::Int(0), Value::Nil]);
-            Call::new("txn", Value::Nil, Value::list([read]))
-        }
-        _ => {
-            let keys = (workload.keys)(&workload::Options::default());
-            let key = keys.into_iter().next().unwrap_or(Value::Nil);
-            Call::new("read", key, Value::Nil)
-        }
-    }
-}
-
 /// Returns the line that sends an operation to a client, with its line break.
-pub(crate) fn request(workload: &Entry, call: &Call) -> String {
-    let (key, value) = match workload.name {
+pub(crate) fn request(workload: Declarations, call: &Call) -> String {
+    let (key, value) = if workload.has_logs() {
         // In a history, sends and polls have another form than in requests.
-        "kafka" => kafka::arguments(call),
-        _ if has_large_values(workload) => (call.key.clone(), large_values::expand(&call.value)),
-        _ => (call.key.clone(), call.value.clone()),
+        kafka::arguments(call)
+    } else if workload.large_write.is_some() {
+        (call.key.clone(), large_values::expand(&call.value))
+    } else {
+        (call.key.clone(), call.value.clone())
     };
-    let function = function_of(call).into();
+
+    let function = usual_name(call.function).into();
     let mut fields = vec![("f", function), ("key", key), ("value", value)];
     fields.retain(|(_, value)| !value.is_nil());
     let fields: BTreeMap<&str, Value> = fields.into_iter().collect();
@@ -126,101 +98,65 @@ pub(crate) fn request(workload: &Entry, call: &Call) -> String {
 
 /// Returns how a reply ends an operation.
 pub(crate) fn completion(
-    workload: &Entry,
+    workload: Declarations,
     call: &Call,
     line: &str,
 ) -> Result<(Kind, Value), String> {
     let reply: ClientReply = serde_json::from_str(line).map_err(|error| error.to_string())?;
+    let returns = workload.of(call.function).returns;
     match reply.kind {
         ReplyKind::Fail => return Ok((Kind::Fail, reply.error)),
         ReplyKind::Info => return Ok((Kind::Info, reply.error)),
-        // For operations that the user defined, it is not known which of them have results.
-        ReplyKind::Ok if is_own(workload) => {
+        ReplyKind::Ok if returns == Returns::Unknown => {
             return Ok((Kind::Ok, reply.value.unwrap_or_else(|| call.value.clone())));
         }
-        ReplyKind::Ok if !has_result(workload, call) => return Ok((Kind::Ok, call.value.clone())),
+        ReplyKind::Ok if returns == Returns::Nothing => return Ok((Kind::Ok, call.value.clone())),
         ReplyKind::Ok => {}
     }
 
-    let function = function_of(call);
-    let (what, is_right) = result(workload, reply.value.as_ref().unwrap_or(&Value::Nil));
+    let function = usual_name(call.function);
+    let (what, is_right) = result(
+        workload,
+        returns,
+        reply.value.as_ref().unwrap_or(&Value::Nil),
+    );
     let Some(value) = reply.value else {
         return Err(format!(
             "`value` is missing; for `{function}` it must be {what}"
         ));
     };
-    if call.function == "txn" {
-        let is_list = workload.name == "txn-list-append";
+    if matches!(returns, Returns::ListSteps | Returns::RegisterSteps) {
+        let is_list = returns == Returns::ListSteps;
         transactions::answered(&call.value, &value, is_list)?;
     }
 
-    let result = match workload.name {
-        "kafka" => kafka::answered(call, &value),
-        _ if is_right && has_large_values(workload) => Ok(large_values::shorten(&value)),
+    let result = match returns {
+        Returns::Offsets => kafka::answered(call, &value),
+        _ if is_right && workload.large_write.is_some() => Ok(large_values::shorten(&value)),
         _ => is_right.then_some(value).ok_or(what),
     };
     let wrong = |what| format!("for `{function}`, `value` must be {what}");
     result.map(|value| (Kind::Ok, value)).map_err(wrong)
 }
 
-/// Returns whether an operation of a built-in workload returns something.
-pub(crate) fn has_result(workload: &Entry, call: &Call) -> bool {
-    const WITH_RESULT: [&str; 7] = [
-        "generate", "txn", "dequeue", "drain", "send", "poll", "assign",
-    ];
-    let is_token = workload.name == "fenced-lock" && call.function == "acquire";
-    is_read(call) || is_token || WITH_RESULT.contains(&function_of(call))
-}
-
-/// The operation that makes a client end, with an unknown outcome. Another client takes its place.
-pub(crate) const CRASH: &str = "crash";
-
-/// The operations that change nothing.
+/// The operations that the built-in client takes for reads.
 pub(crate) const READS: [&str; 4] = ["read", "local-read", "poll", "assign"];
-
-/// Returns whether a call changes nothing. If such a call is not answered, it counts as not having happened.
-pub(crate) fn is_read(call: &Call) -> bool {
-    READS.contains(&function_of(call))
-}
-
-/// Returns whether an operation is a read, or a transaction that only reads.
-pub(crate) fn is_read_only(function: &str, value: &Value) -> bool {
-    let is_read =
-        |step: &Value| matches!(step.as_items(), Some([kind, ..]) if kind.as_name() == Some("r"));
-    READS.contains(&usual_name(function))
-        || function == "txn"
-            && value
-                .as_items()
-                .is_some_and(|steps| steps.iter().all(is_read))
-}
-
-fn function_of(call: &Call) -> &'static str {
-    usual_name(call.function)
-}
-
-/// Returns the usual name of a function, so that a client need not know about final reads.
-pub(crate) fn usual_name(function: &str) -> &str {
-    match function {
-        "final-read" => "read",
-        "final-poll" => "poll",
-        function => function,
-    }
-}
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::plan::workload::System;
+    use tribunal_engine::plan::workload::{Entry, System};
 
     use super::*;
+    use crate::config::operations::operations;
 
-    fn workload(name: &str) -> &'static Entry {
-        Entry::find_for(System::Program, name).unwrap()
+    fn workload(name: &str) -> Declarations {
+        Declarations::built_in(Entry::find_for(System::Program, name).unwrap())
     }
 
     #[test]
     fn the_warm_up_operation_belongs_to_the_workload() {
         for workload in Entry::all(System::Program) {
-            let function = function_of(&warm_up_call(workload));
+            let function = Declarations::built_in(workload).harmless_call.unwrap()().function;
             let mut known = operations(workload).into_iter();
             let is_known = known.any(|operation| operation.starts_with(function));
             assert!(is_known, "{function}, of {}", workload.name);

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tribunal_engine::plan::declarations::Declarations;
+use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{
     Call, Context, Generator, Next, Update, phases, scripted, seq,
 };
@@ -21,7 +23,6 @@ use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 use self::answers::Answers;
 use self::kinds::Kinds;
 pub(super) use self::kinds::{Ended, Problem};
-use super::codec::{CRASH, is_read};
 
 /// The time that probes or final operations get even if the limit was used up before they began. Their first attempt may
 /// meet a stale connection.
@@ -78,14 +79,6 @@ pub(super) struct Recovery {
     pub(super) finals: Vec<(usize, Call)>,
     /// True if the run follows a script, which may lack final operations on purpose.
     pub(super) is_scripted: bool,
-}
-
-fn is_read_only(call: &Call) -> bool {
-    is_read(call) || ["txn", "drain"].contains(&call.function)
-}
-
-fn is_repeatable(call: &Call) -> bool {
-    is_read_only(call) || call.value.is_nil()
 }
 
 impl Recovery {
@@ -182,9 +175,11 @@ impl Recovery {
             self.probes += 1;
             return;
         }
+
+        let operation = self.kinds.declarations.of(call.function);
         // A probe may have overwritten what the first reads have missed.
         if !self.has_read_first {
-            self.answers.record(node, call, kind);
+            self.answers.record(node, operation, call, kind);
         }
         if self.patience.finals_us.is_none() || call.function == CRASH {
             return;
@@ -193,8 +188,8 @@ impl Recovery {
         let response = match kind {
             _ if is_timeout => Response::Timeout,
             Kind::Ok => Response::Answer,
-            // Any other operation may be refused by right.
-            Kind::Fail if !is_read_only(call) => Response::Answer,
+            // Such a refusal proves no hang. `answers` decides whether it prevents a pass.
+            Kind::Fail if !operation.must_succeed() => Response::Answer,
             _ => Response::Error,
         };
         if response == Response::Error {
@@ -263,9 +258,10 @@ impl Recovery {
 pub(super) struct SharedRecovery(Arc<Mutex<Recovery>>);
 
 impl SharedRecovery {
-    pub(super) fn new(clients: Vec<NodeId>) -> Self {
+    pub(super) fn new(clients: Vec<NodeId>, declarations: Declarations) -> Self {
         Self(Arc::new(Mutex::new(Recovery {
             clients,
+            kinds: Kinds::new(declarations),
             ..Recovery::default()
         })))
     }
@@ -338,7 +334,7 @@ impl Generator for UntilRecovered {
         if thread < recovery.clients.len() && !recovery.finals.contains(&attempt) {
             recovery.finals.push(attempt);
         }
-        if !is_repeatable(call) {
+        if !recovery.kinds.declarations.may_be_repeated(call) {
             recovery.has_unique_call = true;
         } else if call.function != CRASH {
             recovery.request.get_or_insert_with(|| call.clone());
@@ -357,7 +353,7 @@ mod tests {
     /// Makes the final reads of three nodes. Returns the nodes that hang, and the number of answers.
     fn outcome(respond: fn(usize, u64) -> Response) -> (Vec<usize>, usize) {
         let read = Call::new("read", Value::Nil, Value::Nil);
-        let recovery = SharedRecovery::new(NodeId::all(3).collect());
+        let recovery = SharedRecovery::new(NodeId::all(3).collect(), Declarations::default());
         NodeId::all(3).for_each(|node| recovery.lock().note_served(node, Kind::Ok));
         let patience = Patience {
             finals_us: Some(150 * SECOND),

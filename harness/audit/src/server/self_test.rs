@@ -11,6 +11,7 @@ use serde::Serialize;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_engine::run::assertions::AssertionKind;
 use tribunal_engine::search::sweep::Sweep;
@@ -20,9 +21,6 @@ use super::plan::Plan;
 use crate::Time;
 use crate::config::group::{Group, Probe};
 use crate::config::tables::ONLY_OUTPUT;
-
-/// The built-in models that allow an element to arrive twice.
-const AT_LEAST_ONCE: [&str; 2] = ["set", "total-queue"];
 
 /// The result of a control.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -338,7 +336,7 @@ impl Plan {
     fn may_be_at_least_once(&self, caught: &[Control]) -> bool {
         let model = self.workload.model;
         if CheckerEntry::named(model).is_some() {
-            return AT_LEAST_ONCE.contains(&model);
+            return ModelTraits::of(model).allows_duplicates;
         }
         !self.settings.tables.model.contains_key(model) && caught.contains(&Control::DroppedWrite)
     }
@@ -392,7 +390,6 @@ impl Plan {
 
     /// Returns whether a correct system may behave as under a control, as far as the workload's clients can tell.
     fn allows(&self, control: Control) -> bool {
-        let name = self.workload.name;
         match control {
             // `at_most_once` alone allows lost work, and no property of the output is about reads.
             _ if self.workload.model == ONLY_OUTPUT => {
@@ -400,10 +397,10 @@ impl Plan {
                     && !self.settings.output.at_most_once.is_empty()
                     || control == Control::StaleRead
             }
-            Control::RepeatedWrite => ["set", "long-fork", "unique-ids"].contains(&name),
+            Control::RepeatedWrite => self.declarations().hides_duplicates,
             Control::StaleRead => {
                 let levels = self.isolation.as_ref().map(|levels| levels.all());
-                name == "kafka"
+                self.declarations().has_logs()
                     || levels
                         .is_some_and(|all| all.iter().all(|it| it.precedence == Precedence::None))
             }

@@ -61,6 +61,7 @@ impl Subject for Plan {
             has_faults: !matches!(self.nemesis, Selection::None),
             omissions: self.omissions.clone(),
             obligations: self.obligations(),
+            declarations: self.declarations(),
             affinity: is_in_turn.then_some(Affinity {
                 clients: self.options.concurrency,
                 nodes: self.nodes,

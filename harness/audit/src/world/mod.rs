@@ -33,6 +33,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::ErrorLine;
 use tribunal_engine::plan::affinity::Affinity;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::lineage::Lineage;
 use tribunal_engine::plan::nemesis::{Fault, Timers};
 use tribunal_engine::plan::script::Script;
@@ -455,6 +456,10 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
                 .join(format!("{}/{seed}", attempt.number)),
         )
         .ok()
+    }
+
+    fn declarations(&self) -> Declarations {
+        self.describe().declarations
     }
 
     fn has_real_programs(&self) -> bool {

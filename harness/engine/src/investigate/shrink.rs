@@ -467,10 +467,14 @@ impl Shrinker<'_> {
             all.cloned().collect()
         };
 
+        let declarations = self.trials.subject.declarations();
         let mut guesses: Vec<Vec<Part>> = Vec::new();
         for (count, only_last_fault) in GUESSES {
-            let is_update =
-                |index: &usize| parts[*index].operation().is_some_and(|it| it.is_update());
+            let is_update = |index: &usize| {
+                parts[*index]
+                    .operation()
+                    .is_some_and(|it| !it.is_read(declarations))
+            };
             let updates = (0..last).rev().filter(is_update).take(count);
             let first_fault = if only_last_fault {
                 faults.len().saturating_sub(1)

@@ -8,6 +8,7 @@ use tribunal_core::any::AnyConfig;
 use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, SortedMap, Trace};
 
 use super::events;
+use crate::plan::model::ModelTraits;
 use crate::plan::workload::Entry;
 use crate::run::coverage::Coverage;
 
@@ -269,7 +270,7 @@ impl Judged {
 /// Returns the model for a workload's history. It includes the isolation level that this configuration promises, unless
 /// that is the strongest.
 pub fn promised_model(workload: &Entry, config: &AnyConfig) -> String {
-    if config.has_snapshot_isolation() && workload.model.starts_with("txn-") {
+    if config.has_snapshot_isolation() && ModelTraits::of(workload.model).has_isolation_levels {
         format!("{} at plain-snapshot-isolation", workload.model)
     } else {
         workload.model.to_owned()

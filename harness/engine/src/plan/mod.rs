@@ -5,8 +5,10 @@
 
 pub mod ablation;
 pub mod affinity;
+pub mod declarations;
 pub mod generator;
 pub mod lineage;
+pub mod model;
 pub mod nemesis;
 pub mod recipe;
 pub mod script;

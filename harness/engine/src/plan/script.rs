@@ -19,6 +19,7 @@ use tribunal_histories::{NodeId, Value};
 
 pub use self::layout::Layout;
 use super::affinity::Affinity;
+use super::declarations::Declarations;
 use super::nemesis::Fault;
 pub(crate) use super::nemesis::targets_mut;
 
@@ -105,8 +106,8 @@ pub struct ScriptedOperation {
 }
 
 impl ScriptedOperation {
-    pub(crate) fn is_update(&self) -> bool {
-        !["read", "poll"].contains(&&*self.function)
+    pub(crate) fn is_read(&self, declarations: Declarations) -> bool {
+        declarations.of(&self.function).is_read(&self.value)
     }
 }
 

@@ -10,6 +10,7 @@
 
 use tribunal_histories::{Kind, NodeId, SortedSet, Value};
 
+use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Generator, Interpreter, Invocation, Next};
 use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault};
 use crate::run::coverage::{Coverage, CoverageWatch};
@@ -49,6 +50,12 @@ impl Orchestrator {
             nemesis,
             watch: CoverageWatch::default(),
         }
+    }
+
+    /// Uses the declarations of a workload instead of the defaults.
+    pub(crate) fn with_declarations(mut self, declarations: Declarations) -> Self {
+        self.watch.declarations = declarations;
+        self
     }
 
     /// Returns the number of concurrent clients.
@@ -91,8 +98,9 @@ impl Orchestrator {
         value: &Value,
     ) {
         if kind == Kind::Ok {
-            self.nemesis
-                .note_success(now_us, !self.interpreter.is_reading(thread));
+            let call = self.interpreter.call_of(thread);
+            let is_read = call.is_some_and(|it| self.watch.declarations.is_read(it));
+            self.nemesis.note_success(now_us, !is_read);
         }
         self.watch.complete(now_us, thread, node, kind, value);
         self.interpreter.complete(now_us, thread, kind, value);

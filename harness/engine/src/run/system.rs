@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 
+use crate::plan::declarations::Declarations;
 use crate::plan::generator::Invocation;
 use crate::plan::nemesis::{DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates};
 pub use run_log::RunLog;
@@ -35,6 +36,12 @@ pub trait SystemUnderTest {
 
     /// Returns the log of everything that happens.
     fn ledger(&mut self) -> &mut RunLog;
+
+    /// Returns what the workload declares about its operations.
+    #[doc(hidden)]
+    fn declarations(&self) -> Declarations {
+        Declarations::default()
+    }
 
     /// Begins an operation.
     fn call(&mut self, invocation: &Invocation);

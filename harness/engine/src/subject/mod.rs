@@ -27,6 +27,7 @@ use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::affinity::Affinity;
+use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
 use crate::plan::workload;
 use crate::run::coverage::Demands;
@@ -157,6 +158,8 @@ pub struct Description {
     pub name: &'static str,
     /// The workload, and what the runs must cover for a valid verdict.
     pub demands: Demands,
+    /// What the workload declares about its operations.
+    pub declarations: Declarations,
     /// True if faults were requested.
     pub has_faults: bool,
     /// The requested faults that are skipped because the system does not claim to survive them.
@@ -196,6 +199,7 @@ impl Description {
     pub fn new(name: &'static str, demands: Demands) -> Self {
         Self {
             name,
+            declarations: Declarations::built_in(demands.workload),
             demands,
             has_faults: true,
             skipped_faults: None,

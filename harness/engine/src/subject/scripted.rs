@@ -3,6 +3,7 @@
 use super::Observed;
 use crate::judge::Outcomes;
 use crate::plan::affinity::Affinity;
+use crate::plan::declarations::Declarations;
 use crate::plan::script::{Layout, Script};
 
 /// A subject that can repeat a run from a script.
@@ -23,6 +24,11 @@ pub trait Scripted: Sync {
     /// first time. Aimed faults follow their calls, and busy clients are late.
     fn script_of(&self, _seed: u64, _attempt: Attempt) -> Option<Script> {
         None
+    }
+
+    /// Returns what the workload declares about the operations of scripts.
+    fn declarations(&self) -> Declarations {
+        Declarations::default()
     }
 
     /// Returns how many variations of a script are worth trying. More than one helps if removing an operation changes

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tribunal_checkers::transactions::level::Isolation;
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::synthetic::{self, ANOMALIES, Anomaly, Invalid};
 use tribunal_histories::{Format, Kind, Synthesis, SyntheticModel};
@@ -181,7 +182,7 @@ impl Args {
     /// Rejects combinations of flags that no history can satisfy.
     fn check_flags(&self, anomaly: &Anomaly) -> Result<(), Failure> {
         let (ops, size, model) = (self.ops, anomaly.size(), self.model.name);
-        let has_levels = model.starts_with("txn-");
+        let has_levels = ModelTraits::of(model).has_isolation_levels;
         let why = if self.level.is_some() && !has_levels {
             format!(
                 "{model} has no isolation levels; use --level only with txn-list-append or txn-rw-register"

@@ -1,6 +1,7 @@
 //! Audits pass only what they have tested. Most tests have a broken subject that is easy to miss, and its correct twin.
 
 mod assertions;
+mod declarations;
 mod disks;
 mod endings;
 mod inputs;

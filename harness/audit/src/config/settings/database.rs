@@ -1,5 +1,6 @@
 //! The settings of a subject whose client has a `url`.
 
+use tribunal_engine::plan::declarations::Effect;
 use tribunal_histories::NodeId;
 
 use super::Settings;
@@ -42,9 +43,8 @@ impl Settings {
             return Ok(());
         }
 
-        let needs_transactions =
-            workload.starts_with("txn-") || ["bank", "long-fork"].contains(&workload);
-        if needs_transactions
+        let declarations = self.tables.declarations(workload);
+        if declarations.needs_transactions
             && self
                 .tables
                 .sql
@@ -56,9 +56,10 @@ impl Settings {
             ));
         }
 
-        if ["queue", "unique-ids"].contains(&workload)
-            && self.tables.client.get_ref().replica.is_some()
-        {
+        // The user's workload may have reads that it does not declare.
+        let may_read = self.tables.workload.contains_key(workload)
+            || declarations.any(|it| matches!(it.effect, Effect::Read | Effect::Transaction));
+        if !may_read && self.tables.client.get_ref().replica.is_some() {
             return Err(format!(
                 "workload `{workload}` has no reads for a replica; choose another, or remove the replica"
             ));

@@ -1,6 +1,7 @@
 //! The tables of a subject file, as they are in TOML, and what each of them may contain.
 
 pub(crate) mod client;
+mod declaration;
 pub(crate) mod faults;
 mod hosts;
 pub(crate) mod membership;
@@ -15,6 +16,7 @@ use std::num::NonZeroU32;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use toml::Spanned;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{Family, MEMBERSHIP, Pace, add_membership_family};
 use tribunal_engine::plan::workload::{Entry, System};
 use tribunal_histories::NodeId;
@@ -337,6 +339,16 @@ impl Tables {
             .collect()
     }
 
+    /// Returns what a workload declares about its operations, in this file or as a built-in one.
+    pub(crate) fn declarations(&self, workload: &str) -> Declarations {
+        if let Some(own) = self.workload.get(workload) {
+            return own.declarations();
+        }
+
+        let built_in = Entry::all(System::Program).find(|it| it.name == workload);
+        built_in.map(Declarations::built_in).unwrap_or_default()
+    }
+
     /// Returns false if the file shows that no workload has an operation.
     fn may_have_operation(&self, operation: &str) -> bool {
         let Some(names) = &self.client.get_ref().workloads else {
@@ -401,7 +413,10 @@ impl Tables {
 
         self.check_faults()?;
 
-        for name in self.workload.keys() {
+        let repeats_finals = self.checker.values().any(|it| it.eventually_ms.is_some());
+        for (name, table) in &self.workload {
+            table.check_declarations(repeats_finals)?;
+
             let why = format!("`{name}` is a built-in workload; choose another name");
             // A synonym of a built-in workload is free: the file's own workload takes precedence.
             let is_free = Entry::all(System::Program).all(|entry| entry.name != name.get_ref());

@@ -1,12 +1,16 @@
 //! The `[workload.NAME]` tables of a subject file: workloads that the user defines.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use serde::Deserialize;
 use tribunal_checkers::CheckerEntry;
+use tribunal_engine::plan::declarations::defaults::{CRASH, RESERVED, usual_name};
+use tribunal_engine::plan::declarations::{Declarations, Effect, Operation};
 use tribunal_engine::plan::workload::{Entry, System, USUAL};
 use tribunal_histories::Value;
 
+use super::declaration::{DeclarationTable, contradiction};
 use crate::config::error::{CommandLine, ConfigError, Text, wrong};
 
 #[derive(Debug, Deserialize)]
@@ -18,6 +22,11 @@ pub(crate) struct WorkloadTable {
     pub(crate) mix: Vec<OperationLine>,
     /// The model by which the history is judged, in addition to the file's own checkers.
     model: Option<Text>,
+    #[serde(default)]
+    declare: BTreeMap<Text, DeclarationTable>,
+    /// `declare` in the engine's types. It is converted only once, because that leaks.
+    #[serde(skip)]
+    declarations: OnceLock<Declarations>,
 }
 
 /// An operation, as written by a program or in the file.
@@ -44,6 +53,71 @@ fn one() -> u32 {
 }
 
 impl WorkloadTable {
+    pub(crate) fn declarations(&self) -> Declarations {
+        *self.declarations.get_or_init(|| {
+            let tables = self.declare.iter();
+            let operations =
+                tables.map(|(name, table)| table.operation(name.get_ref().clone().leak()));
+            Declarations::new(Vec::from_iter(operations).leak())
+        })
+    }
+
+    /// Lists the operations that must succeed in some run. A program may print others for each seed, so only the runs
+    /// can show that a declaration names none of them.
+    pub(crate) fn required_operations(&self) -> Vec<&str> {
+        if self.mix.is_empty() {
+            return self
+                .declare
+                .keys()
+                .map(|it| it.get_ref().as_str())
+                .collect();
+        }
+
+        let lines = self.mix.iter().filter(|it| it.is_final || it.weight > 0);
+        lines.map(|it| it.f.as_str()).collect()
+    }
+
+    /// Finds mistakes in `declare`. `repeats_finals` is true if a checker has `eventually_ms`.
+    pub(super) fn check_declarations(&self, repeats_finals: bool) -> Result<(), ConfigError> {
+        for (name, &operation) in self.declare.keys().zip(self.declarations().operations) {
+            if let Some(why) =
+                contradiction(operation).or_else(|| self.conflict(operation, repeats_finals))
+            {
+                return Err(wrong(name, format!("operation `{name}` {why}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns how a declaration conflicts with the rest of the file, if it does.
+    fn conflict(&self, operation: Operation, repeats_finals: bool) -> Option<&'static str> {
+        let lines = || {
+            self.mix
+                .iter()
+                .filter(|it| usual_name(&it.f) == operation.name)
+        };
+        let is_unique = operation.repeatable == Some(false);
+        let may_be_final = self.mix.is_empty() || lines().any(|it| it.is_final);
+
+        if RESERVED.contains(&operation.name) {
+            Some("has a reserved name; rename it, or remove its declaration")
+        } else if !self.mix.is_empty() && lines().next().is_none() {
+            Some("is declared, but not in `mix`; correct its name, or remove its declaration")
+        } else if operation.effect == Effect::Transaction
+            && lines().any(|it| it.value.as_items().is_none())
+        {
+            Some("is a transaction; give it a list of steps as its `value`")
+        } else if is_unique && lines().any(|it| !it.is_final && !it.is_numbered) {
+            Some("is not repeatable, but `mix` repeats it; make it `numbered`")
+        } else if is_unique && may_be_final && repeats_finals {
+            Some(
+                "is not repeatable, but `eventually_ms` repeats all final operations; remove one of them",
+            )
+        } else {
+            None
+        }
+    }
+
     /// Returns the entry for a workload with this name. Its history is judged by its model, or only by these checkers.
     pub(crate) fn entry(
         &self,
@@ -88,7 +162,7 @@ impl WorkloadTable {
             systems: &[System::Program],
             model: model.leak(),
             // The audit itself ends the client, so this never succeeds.
-            optional: &["crash"],
+            optional: &[CRASH],
             keys: |_| Vec::new(),
             ..USUAL
         })))

@@ -1,5 +1,6 @@
 //! Clients: their operations become messages, and the answers end their operations.
 
+use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::run::system::Completion;
 use tribunal_histories::{Kind, NodeId, Value};
@@ -62,7 +63,7 @@ impl MaelstromWorld {
         let thread = self.thread_of(process);
         let (_, call) = self.clients[thread].open.as_ref()?;
         // If a read is not answered, it makes no difference whether it was carried out.
-        let kind = if is_idempotent(call) {
+        let kind = if is_idempotent(self.setup.codec, call) {
             Kind::Fail
         } else {
             Kind::Info
@@ -143,7 +144,7 @@ pub(in super::super) fn read_reply(
     let code = reply["code"].as_i64().unwrap_or(-1);
     let (name, is_definite) = meaning(code);
     let is_first = edition == Edition::First;
-    let is_read = is_idempotent(call);
+    let is_read = is_idempotent(codec, call);
     // A search has so few operations that a stale read usually finds no key at all.
     if (is_first || setup.config.explored)
         && is_read
@@ -161,7 +162,8 @@ pub(in super::super) fn read_reply(
     })
 }
 
-/// Returns whether a call changes nothing. If it is not answered, it counts as not having happened.
-fn is_idempotent(call: &Call) -> bool {
-    ["assign", "read", "final-read"].contains(&call.function)
+/// Returns whether a call without an answer counts as failed. The outcome of a poll stays unknown.
+fn is_idempotent(codec: &WorkloadCodec, call: &Call) -> bool {
+    let operation = codec.declarations().of(call.function);
+    operation.never_updates() && operation.effect != Effect::Poll
 }

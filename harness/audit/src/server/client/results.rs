@@ -4,8 +4,9 @@
 //! earlier null, 0 or empty list proves nothing: a wrong request finds no data either.
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::plan::declarations::defaults::usual_name;
+use tribunal_engine::plan::declarations::{Declarations, Operation, is_read_step};
 use tribunal_engine::plan::generator::Call;
-use tribunal_engine::plan::workload::Entry;
 use tribunal_histories::{EventRecord, Kind, NodeId, Value};
 
 use crate::config::database::url::Protocol;
@@ -18,7 +19,7 @@ pub(crate) const RESULTS: &str = "results";
 
 /// A line of the built-in client that does not fit its operation.
 pub(crate) struct WrongResult<'a> {
-    pub(crate) workload: &'a Entry,
+    pub(crate) workload: Declarations,
     pub(crate) call: &'a Call,
     /// The node beside the client.
     pub(crate) node: NodeId,
@@ -31,14 +32,14 @@ impl WrongResult<'_> {
     /// Returns the violation, if the earlier events of the run show that the subject file is right.
     pub(crate) fn violation(&self, earlier: &[EventRecord]) -> Option<Verdict> {
         // The history has Kafka's results in another form.
-        if self.workload.name == "kafka" {
+        if self.workload.has_logs() {
             return None;
         }
-        let function = codec::usual_name(self.call.function);
+        let function = usual_name(self.call.function);
         let example = earlier.iter().rfind(|event| {
             event.kind == Kind::Ok
-                && codec::usual_name(&event.function) == function
-                && shows_data(function, &event.value)
+                && usual_name(&event.function) == function
+                && shows_data(self.workload.of(function), &event.value)
         })?;
 
         let mut sentences = self.describe();
@@ -51,7 +52,7 @@ impl WrongResult<'_> {
 
     /// Explains the result if the subject file may be wrong.
     pub(crate) fn doubt(&self, database: Option<Protocol>) -> Vec<String> {
-        let function = codec::usual_name(self.call.function);
+        let function = usual_name(self.call.function);
         let mut sentences = self.describe();
         let advice = match database {
             None => &format!("`request`, `result` and `absent` in [operation.{function}]"),
@@ -66,7 +67,7 @@ impl WrongResult<'_> {
 
     fn describe(&self) -> Vec<String> {
         let line: serde_json::Value = serde_json::from_str(self.line).unwrap_or_default();
-        let function = codec::usual_name(self.call.function);
+        let function = usual_name(self.call.function);
         let result = shown(&line["value"].to_string());
         let request = shown(&codec::request(self.workload, self.call));
         vec![
@@ -78,11 +79,17 @@ impl WrongResult<'_> {
 }
 
 /// Returns whether a result has something that the server had stored.
-pub(crate) fn shows_data(function: &str, result: &Value) -> bool {
+pub(crate) fn shows_data(operation: Operation, result: &Value) -> bool {
+    let Some(steps) = operation.steps(result) else {
+        return is_data(result);
+    };
+
+    let mut reads = steps.iter().filter(|step| is_read_step(step));
+    reads.any(|step| matches!(step.as_items(), Some([_, _, found]) if is_data(found)))
+}
+
+fn is_data(result: &Value) -> bool {
     match (result, result.as_items()) {
-        (_, Some(steps)) if function == "txn" => steps.iter().any(
-            |step| matches!(step.as_items(), Some([kind, _, read]) if kind.as_name() == Some("r") && shows_data("read", read)),
-        ),
         (_, Some(items)) => !items.is_empty(),
         (Value::Map(entries), _) => !entries.is_empty(),
         _ => !result.is_nil() && result.as_int() != Some(0),

@@ -256,7 +256,7 @@ impl Cluster {
 
     /// Returns the line that sends an operation to a client. That of a database has some more fields.
     pub(super) fn request(&self, process: u32, call: &Call) -> String {
-        let line = codec::request(self.plan.workload, call);
+        let line = codec::request(self.plan.declarations(), call);
         if self.plan.database_protocol().is_none() {
             return line;
         }

@@ -6,6 +6,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::{
     Call, Context, Generator, Next, Update, scripted, seq, sleep,
 };
@@ -22,9 +23,6 @@ const PAUSE_MIN_US: u64 = 500_000;
 
 /// How long after a deadline operations that fail are still repeated. A server may have closed idle connections.
 const RETRY_US: u64 = 2_000_000;
-
-/// The final operations of built-in workloads that can be repeated without confusing their models.
-const REPEATABLE: [&str; 4] = ["read", "final-read", "local-read", "txn"];
 
 /// The latest attempt of a client at a final operation.
 #[derive(Clone)]
@@ -141,13 +139,12 @@ impl Cluster {
             Phase::Checking(attempts) => std::mem::take(attempts),
             _ => return,
         };
-        let is_own = self
-            .plan
-            .settings
-            .own_workload(self.plan.workload)
-            .is_some();
+        let is_own = self.plan.has_own_workload();
         attempts.retain(|it| {
-            it.thread < self.plan.clients() && (is_own || REPEATABLE.contains(&it.call.function))
+            // Repeating any other operation would confuse the model of a built-in workload.
+            let effect = self.plan.declarations().of(it.call.function).effect;
+            it.thread < self.plan.clients()
+                && (is_own || matches!(effect, Effect::Read | Effect::Transaction))
         });
 
         let is_hung = !self.recovery.lock().hung.is_empty();

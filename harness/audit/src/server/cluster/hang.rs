@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::SystemUnderTest;
@@ -18,7 +19,6 @@ use crate::output::shown;
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
 use crate::server::client::results::shows_data;
-use crate::server::codec::{CRASH, is_read_only, usual_name};
 use crate::server::failure::failed;
 use crate::server::hang::Hang;
 use crate::server::recovery::{GRACE_US, Patience, Problem};
@@ -193,7 +193,8 @@ impl Cluster {
             .as_name()
             .is_some_and(|it| it.starts_with(MISSING_PART))
             && !successes.any(|it| {
-                is_read_only(&it.function, &it.value) && shows_data(&it.function, &it.value)
+                let operation = self.plan.declarations().of(&it.function);
+                !operation.is_update(&it.value) && shows_data(operation, &it.value)
             })
     }
 

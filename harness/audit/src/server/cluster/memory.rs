@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::{Value as Json, json};
+use tribunal_engine::plan::declarations::{Declarations, Effect, Returns, is_read_step};
 use tribunal_engine::plan::generator::Call;
-use tribunal_engine::plan::workload::Entry;
 
-use crate::server::codec::{self, has_result, is_own};
+use crate::server::codec;
 
 /// How many reads and writes are remembered. A write that is repeated this much later has often been overwritten.
 const RECENT: usize = 4;
@@ -24,28 +24,24 @@ pub(crate) struct Memory {
     pub(crate) writes: VecDeque<Call>,
 }
 
-/// Returns, for each step of a transaction, whether it is a read.
-fn steps(call: &Call) -> impl Iterator<Item = bool> {
-    let steps = call.value.as_items().unwrap_or_default().iter();
-    steps.map(|step| step.as_items().and_then(|it| it.first()?.as_name()) == Some("r"))
-}
-
-fn is_transaction(workload: &Entry, call: &Call) -> bool {
-    call.function == "txn" && !is_own(workload)
-}
-
 impl Memory {
-    /// Returns whether a call only reads. One of the user's own is taken to if it has no argument, but a result.
-    fn is_read(&self, workload: &Entry, call: &Call) -> bool {
-        if is_transaction(workload, call) {
-            return steps(call).all(|is_read| is_read);
+    /// Returns whether a call only reads. An undeclared operation is taken to if it has no argument, but a result.
+    fn is_read(&self, workload: Declarations, call: &Call) -> bool {
+        let operation = workload.of(call.function);
+        if operation.effect != Effect::Unknown {
+            return !operation.is_update(&call.value);
         }
-        let has_result = matches!(self.functions.get(call.function), Some(Some(_)));
-        codec::is_read(call) || is_own(workload) && call.value.is_nil() && has_result
+
+        call.value.is_nil() && matches!(self.functions.get(call.function), Some(Some(_)))
     }
 
     /// Records the result of a call. If it is a read that used to have another result, returns that.
-    pub(crate) fn record(&mut self, workload: &Entry, call: &Call, result: &Json) -> Option<Json> {
+    pub(crate) fn record(
+        &mut self,
+        workload: Declarations,
+        call: &Call,
+        result: &Json,
+    ) -> Option<Json> {
         let known = self.functions.entry(call.function).or_default();
         if !result.is_null() && *result != json!(call.value) {
             *known = Some(result.clone());
@@ -62,7 +58,7 @@ impl Memory {
         if !is_read {
             return None;
         }
-        if !is_transaction(workload, call) {
+        if workload.of(call.function).steps(&call.value).is_none() {
             return self.earlier(codec::request(workload, call), result);
         }
 
@@ -84,16 +80,19 @@ impl Memory {
     }
 
     /// Returns a result with which a write can be acknowledged, unless that depends on what the system holds.
-    pub(crate) fn acknowledgement(&self, workload: &Entry, call: &Call) -> Option<Json> {
+    pub(crate) fn acknowledgement(&self, workload: Declarations, call: &Call) -> Option<Json> {
         let last = self.functions.get(call.function)?;
-        let observes = if is_transaction(workload, call) {
-            steps(call).any(|is_read| is_read)
-        } else {
-            self.is_read(workload, call) || ["cas", "dequeue", "drain"].contains(&call.function)
+        let operation = workload.of(call.function);
+        let steps = operation.steps(&call.value);
+        let observes = match steps {
+            Some(steps) => steps.iter().any(is_read_step),
+            None => {
+                self.is_read(workload, call)
+                    || matches!(operation.effect, Effect::CompareAndSet | Effect::Take)
+            }
         };
 
-        let needs_result =
-            !is_transaction(workload, call) && (is_own(workload) || has_result(workload, call));
+        let needs_result = steps.is_none() && operation.returns != Returns::Nothing;
         let result = last.clone().filter(|_| needs_result);
         (!observes).then(|| result.unwrap_or(json!(call.value)))
     }

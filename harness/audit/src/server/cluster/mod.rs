@@ -277,7 +277,7 @@ impl Cluster {
             bootstrap: Bootstrap::default(),
             triggers: None,
             steering: Steering::default(),
-            recovery: SharedRecovery::new(plan.client_nodes()),
+            recovery: SharedRecovery::new(plan.client_nodes(), plan.declarations()),
             final_phase: SharedPhase::default(),
             waits: BTreeMap::new(),
             output_waited_us: None,

@@ -8,6 +8,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use tribunal_engine::plan::declarations::Declarations;
+use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{Call, Invocation, once, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, Progress};
 use tribunal_engine::run::system::drive::{Options, drive};
@@ -23,7 +25,7 @@ use super::client::{ClientLine, client_name};
 use crate::output::shown;
 use crate::platform::process::program::TICK;
 use crate::server::client::results::{RESULTS, WrongResult};
-use crate::server::codec::{self, CRASH, is_read};
+use crate::server::codec;
 use crate::server::plugins::leader::LeaderWatch;
 use crate::server::recovery::Ended;
 use crate::server::violations::Violation;
@@ -139,7 +141,7 @@ impl Cluster {
         }
         let has_seen_crash = self.clients[thread].has_seen_crash || self.has_stopping_node();
         let is_cut = has_seen_crash && codec::is_unframed(&line);
-        let workload = self.plan.workload;
+        let workload = self.plan.declarations();
         let ended = match &call {
             Some(_) if is_cut => Ok((self.unanswered_kind(thread), Value::text(MAY_BE_CUT))),
             Some(call) => codec::completion(workload, call, &line),
@@ -183,7 +185,7 @@ impl Cluster {
         line: &str,
         why: &str,
     ) -> Option<Completion> {
-        let workload = self.plan.workload;
+        let workload = self.plan.declarations();
         let node = self.node_of_client(thread);
         let wrong = WrongResult {
             workload,
@@ -219,7 +221,7 @@ impl Cluster {
         if count == 0 {
             return;
         }
-        if codec::is_own(self.plan.workload) {
+        let Some(harmless_call) = self.plan.declarations().harmless_call else {
             // Any operation of this workload may change something, so the clients are only started. In a world, that
             // takes no time.
             if self.plan.time != Time::Virtual {
@@ -228,8 +230,8 @@ impl Cluster {
                 clients.for_each(|client| client.wait_until_ready(stop));
             }
             return;
-        }
-        self.call_unrecorded(vec![codec::warm_up_call(self.plan.workload)], stop);
+        };
+        self.call_unrecorded(vec![harmless_call()], stop);
     }
 
     /// Makes each client carry out operations that are not part of the history. Returns their events.
@@ -308,7 +310,12 @@ impl Cluster {
     /// Returns the outcome of the operation on a thread if it gets no reply. A read has no effect, so it just fails.
     fn unanswered_kind(&self, thread: usize) -> Kind {
         let operation = self.clients[thread].in_flight.as_ref();
-        if operation.is_some_and(|operation| is_read(&operation.call)) {
+        if operation.is_some_and(|it| {
+            self.plan
+                .declarations()
+                .of(it.call.function)
+                .never_updates()
+        }) {
             Kind::Fail
         } else {
             Kind::Info
@@ -322,6 +329,10 @@ impl Cluster {
 }
 
 impl SystemUnderTest for Cluster {
+    fn declarations(&self) -> Declarations {
+        self.plan.declarations()
+    }
+
     /// Only those that random faults may hit.
     fn nodes(&self) -> usize {
         let exposed = &self.nodes[..self.plan.settings.exposed_nodes()];

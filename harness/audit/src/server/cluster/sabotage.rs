@@ -134,7 +134,7 @@ impl Cluster {
 
     /// Drops an operation, or repeats an earlier one first. Returns false if it has done neither.
     pub(super) fn sabotage_call(&mut self, thread: usize, call: &Call) -> bool {
-        let workload = self.plan.workload;
+        let workload = self.plan.declarations();
         if self.sabotage.is_final {
             return false;
         }
@@ -178,7 +178,11 @@ impl Cluster {
         if is_ok
             && self.plan.trial == Some(Trial::ForgedDuplicates)
             && (self.sabotage.is_final
-                || codec::is_read(&operation.call)
+                || self
+                    .plan
+                    .declarations()
+                    .of(operation.call.function)
+                    .never_updates()
                 || operation.call.value.is_nil())
         {
             let mut result = reply["value"].clone();
@@ -188,10 +192,11 @@ impl Cluster {
 
         // Some checkers look only at the final reads, so all of those are stale.
         if is_ok
-            && let Some(stale) =
-                self.sabotage
-                    .memory
-                    .record(self.plan.workload, &operation.call, &reply["value"])
+            && let Some(stale) = self.sabotage.memory.record(
+                self.plan.declarations(),
+                &operation.call,
+                &reply["value"],
+            )
             && self.is_planted(Control::StaleRead)
             && (self.sabotage.is_final || self.sabotage.is_due())
         {

@@ -4,6 +4,7 @@ use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::conclude::ledger::replicas;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::workload::large_values::has_large_value;
 use tribunal_histories::{History, NodeId, Outcome};
 
@@ -31,7 +32,10 @@ impl Judge<'_> {
             let name = name.to_owned();
             shown.push((Obligation::Checker { name }, count));
         }
-        shown.push((Obligation::LargeValue, large_reads(history)));
+        shown.push((
+            Obligation::LargeValue,
+            large_reads(history, self.plan.declarations()),
+        ));
 
         // A count of 0 would add an obligation, which only the plan should do here.
         for (obligation, count) in shown.into_iter().filter(|it| it.1 > 0) {
@@ -78,10 +82,13 @@ fn has_judged(verdict: &Verdict, checker: &str) -> bool {
         || verdict.parts.iter().any(|part| has_judged(part, checker))
 }
 
-fn large_reads(history: &History) -> u64 {
-    let reads = history
-        .operations()
-        .filter(|it| it.outcome == Outcome::Ok && history.function(it.function).ends_with("read"));
+fn large_reads(history: &History, declarations: Declarations) -> u64 {
+    let reads = history.operations().filter(|it| {
+        it.outcome == Outcome::Ok
+            && declarations
+                .of(history.function(it.function))
+                .never_updates()
+    });
     reads
         .filter(|it| has_large_value(&history.value(it.output)))
         .count() as u64

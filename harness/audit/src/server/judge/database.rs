@@ -7,11 +7,11 @@ use tribunal_checkers::{Counterexample, Judgement, Verdict};
 use tribunal_engine::judge::Judged;
 use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Omission};
 use tribunal_engine::judge::obligation::{Counts, Obligation};
+use tribunal_engine::plan::declarations::{Effect, Operation};
 use tribunal_histories::{History, Outcome, Value};
 
 use super::programs::request;
 use crate::server::client::results::{RESULTS, shows_data};
-use crate::server::codec::is_read_only;
 use crate::server::plan::Plan;
 
 pub(super) fn add_evidence(
@@ -39,19 +39,21 @@ pub(super) fn add_evidence(
 }
 
 fn count_operations(plan: &Plan, history: &History, counts: &mut Counts) {
+    let declarations = plan.declarations();
     let mut last_return = None;
     let mut replica_results = BTreeSet::new();
     for operation in history.operations().filter(|it| it.outcome == Outcome::Ok) {
         let function = history.function(operation.function);
         let input = history.value(operation.input);
-        let only_reads = is_read_only(function, &input);
+        let declared = declarations.of(function);
+        let only_reads = !declared.is_update(&input);
         if !only_reads && last_return > Some(operation.invoked) {
             counts.add(Obligation::Concurrency, 1);
         }
         last_return = last_return.max(history.pair(operation.invoked));
 
-        let has_data = (only_reads || function == "dequeue")
-            && shows_data(function, &history.value(operation.output));
+        let has_data = (only_reads || is_claim(declared))
+            && shows_data(declared, &history.value(operation.output));
         if has_data {
             counts.add(plan.data_read(), 1);
         }
@@ -66,16 +68,22 @@ fn count_operations(plan: &Plan, history: &History, counts: &mut Counts) {
     }
 }
 
+/// Returns whether an operation competes with other clients for an element. The SQL client's final drain only reads.
+fn is_claim(operation: Operation) -> bool {
+    operation.effect == Effect::Take && operation.may_be_refused()
+}
+
 /// Finds an element that was dequeued twice. The model of queues allows that, but the SQL client claims each element.
 pub(super) fn check_claims(plan: &Plan, history: &History, judged: &mut Judged) {
     if plan.database_protocol().is_none() {
         return;
     }
 
+    let declarations = plan.declarations();
     let mut claims = BTreeMap::new();
-    let dequeues = history
-        .operations()
-        .filter(|it| it.outcome == Outcome::Ok && history.function(it.function) == "dequeue");
+    let dequeues = history.operations().filter(|it| {
+        it.outcome == Outcome::Ok && is_claim(declarations.of(history.function(it.function)))
+    });
     for dequeue in dequeues {
         let element = history.value(dequeue.output);
         if !element.is_nil()

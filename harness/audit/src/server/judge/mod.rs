@@ -20,6 +20,7 @@ use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::obligation::EventSource;
 use tribunal_engine::judge::{Judged, Outcomes, history_of, holds};
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
 use tribunal_report::directory::kept;
@@ -44,15 +45,6 @@ use super::violations::{Phase, Violation, Violations, split_invalid};
 use crate::config::tables::test_template::NO_CLIENTS;
 use crate::ending::judge_availability;
 use crate::{Time, embedded, events, timeline};
-
-/// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
-const JUDGED_AT_THE_END: [&str; 5] = [
-    "kafka",
-    "pn-counter",
-    "set-full",
-    "total-order",
-    "total-queue",
-];
 
 const INSTALLATION_HINT: &str = "This run tested the installation: a power failure undid unsynced changes from the first \
     start. To leave that out, run `sync` in [setup].";
@@ -147,7 +139,7 @@ fn prepare(plan: &Plan, run: &mut EndedRun) {
     if plan.has_clients() {
         drop_commands(plan, run);
     }
-    if plan.workload.name == "broadcast" && plan.settings.own_workload(plan.workload).is_none() {
+    if plan.declarations().any(|it| it.is_local) {
         let before_final_reads = run.healed_after.unwrap_or(run.events.len());
         redelivery::excuse(&mut run.events[..before_final_reads]);
     }
@@ -231,7 +223,7 @@ impl Judge<'_> {
         // If only one kind of operation is stuck, the final reads have run.
         let lacks_reads = run.hang.as_ref().is_some_and(|it| it.operation.is_none());
         let is_cut_short = run.ending.answer() != Answer::Valid || lacks_reads;
-        if is_cut_short && JUDGED_AT_THE_END.contains(&&*judged.violated) {
+        if is_cut_short && ModelTraits::of(&judged.violated).needs_final_reads {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
         }
 

@@ -1,12 +1,13 @@
 //! The parts of a plan that apply if the built-in client talks to a database.
 
 use tribunal_engine::judge::obligation::{Need, Obligation};
+use tribunal_engine::plan::declarations::defaults::FINAL_READ;
+use tribunal_engine::plan::declarations::{Operation, Returns};
 use tribunal_engine::plan::workload::{ACCOUNTS, OPENING_BALANCE};
 use tribunal_histories::Value;
 
 use super::Plan;
 use crate::config::database::url::Protocol;
-use crate::server::codec::is_read_only;
 
 impl Plan {
     pub(crate) fn database_protocol(&self) -> Option<Protocol> {
@@ -19,14 +20,18 @@ impl Plan {
 
     /// Returns whether an operation goes to a replica. A `final-read` does not, because lag would look like lost data.
     pub(crate) fn reads_replica(&self, function: &str, value: &Value) -> bool {
-        self.has_replica() && function != "final-read" && is_read_only(function, value)
+        self.has_replica()
+            && function != FINAL_READ
+            && !self.declarations().of(function).is_update(value)
     }
 
     /// Returns the initial value of a bank whose reads go to replicas. Given only its total, the checker allows old reads.
     pub(crate) fn lagging_bank(&self) -> Option<Value> {
         let total = OPENING_BALANCE * ACCOUNTS.len() as i64;
         let lags = self.has_replica()
-            && self.workload.name == "bank"
+            && self
+                .declarations()
+                .any(|it| it.returns == Returns::Balances)
             && self.database_protocol().is_some();
         lags.then(|| Value::map([(Value::text("total"), Value::Int(total))]))
     }
@@ -49,7 +54,7 @@ impl Plan {
             Need::Reported
         };
         let mut all = vec![(Obligation::Concurrency, need)];
-        if self.workload.name != "unique-ids" {
+        if self.has_own_workload() || self.declarations().any(Operation::returns_data) {
             all.push((self.data_read(), Need::Required));
         }
         if self.has_replica() {

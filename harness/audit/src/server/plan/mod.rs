@@ -19,6 +19,7 @@ use tribunal_checkers::Limits;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{
     Capability, Family, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection,
     UPGRADE, add_stop_family, add_upgrade_family,
@@ -153,6 +154,16 @@ impl Plan {
             None => 512,
         };
         1_000 * most_ms
+    }
+
+    /// Returns what the workload declares about its operations.
+    pub(crate) fn declarations(&self) -> Declarations {
+        self.settings.tables.declarations(self.workload.name)
+    }
+
+    /// Returns whether the subject file defines the workload.
+    pub(crate) fn has_own_workload(&self) -> bool {
+        self.settings.own_workload(self.workload).is_some()
     }
 
     /// Returns the node of each client.

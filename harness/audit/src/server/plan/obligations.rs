@@ -67,21 +67,19 @@ impl Plan {
             });
         }
 
-        let mix = self
-            .settings
-            .own_workload(self.workload)
-            .into_iter()
-            .flat_map(|it| &it.mix);
-        for line in mix.filter(|line| line.is_final || line.weight > 0) {
+        let own = self.settings.own_workload(self.workload);
+        for name in own.into_iter().flat_map(|it| it.required_operations()) {
             all.push(Obligation::Operation {
                 workload: workload(),
-                any_of: vec![line.f.clone()],
+                any_of: vec![name.to_owned()],
             });
         }
 
         let checkers = self.checkers().into_iter().map(str::to_owned);
         all.extend(checkers.map(|name| Obligation::Checker { name }));
-        if self.large_write().is_some() && tables.faults.value_bytes_max >= Some(SIZES[0]) {
+        if self.declarations().large_write.is_some()
+            && tables.faults.value_bytes_max >= Some(SIZES[0])
+        {
             all.push(Obligation::LargeValue);
         }
         all

@@ -1,7 +1,6 @@
 //! The settings of a server's [warm runs](tribunal_engine::run::warm).
 
 use tribunal_engine::plan::lineage::Depth;
-use tribunal_engine::plan::workload::large_values::WRITES;
 use tribunal_engine::run::warm::WarmOptions;
 
 use super::{Plan, RunProfile, Technique};
@@ -52,6 +51,7 @@ impl Plan {
         Some(WarmOptions {
             faults: self.allowed_faults(seed)?,
             clients: self.client_nodes(),
+            declarations: self.declarations(),
             depth,
             operations_max: self.options.operations.min(listed.unwrap_or(usize::MAX)),
             start_us,
@@ -67,17 +67,9 @@ impl Plan {
         waits && !tables.checker.is_empty() || !self.settings.eventually_limit().is_zero()
     }
 
-    /// Returns the operation that writes a value, if the workload can have large ones.
-    pub(super) fn large_write(&self) -> Option<&'static str> {
-        WRITES
-            .iter()
-            .find(|it| it.0 == self.workload.name)
-            .map(|it| it.1)
-    }
-
     pub(crate) fn limit_of_values(&self) -> ValueLimit {
         let tables = &self.settings.tables;
-        let Some(write) = self.large_write() else {
+        let Some(write) = self.declarations().large_write else {
             return ValueLimit::Known(0);
         };
         match tables.faults.value_bytes_max {

@@ -23,6 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::{Call, Generator, calls, once, seq};
 use tribunal_engine::plan::workload::{Options, Workload, retried};
 
@@ -30,7 +31,6 @@ use crate::config::error::CommandLine;
 use crate::config::tables::workload::{OperationLine, WorkloadTable};
 use crate::output::{end_of_log, shown};
 use crate::platform::process::program::ProgramStart;
-use crate::server::codec::is_read;
 use crate::world::workload_options;
 
 /// How long a program may take to list the operations.
@@ -117,13 +117,14 @@ pub(crate) fn build(
             .map_err(|why| format!("the program of [workload.{name}] {why}"))?,
         None => (table.mix.clone(), Listing::default()),
     };
+    let declarations = table.declarations();
     let (last, others) = split(&lines)?;
     listing.functions = others.iter().map(|(call, _)| call.function).collect();
     listing.finals = last.iter().map(|(call, _)| call.clone()).collect();
 
     let operations = if table.operations.is_some() {
         let kept = wanted.min(others.len() - reserve_of(others.len()));
-        let again = mixed(repeatable(&others), Vec::new());
+        let again = mixed(repeatable(&others, declarations), Vec::new());
         let all = in_order(others);
         listing.kept = Some(kept);
         listing.operations = Some(seq([all.clone(), again]));
@@ -136,21 +137,36 @@ pub(crate) fn build(
             .insert(mixed(others.into(), numbered.collect()))
             .clone()
     };
-    Ok((Workload::of(operations, finally(last), options), listing))
+    Ok((
+        Workload::of(operations, finally(last, declarations), options),
+        listing,
+    ))
 }
 
-/// Returns the operations of a list that can be made again after its end: reads, and those that it has more than once.
-fn repeatable(operations: &[Weighted]) -> Arc<[Weighted]> {
+/// Returns the operations of a list that can be made again after its end. Unless that is declared, these are the reads,
+/// and the calls that the list has more than once.
+fn repeatable(operations: &[Weighted], declarations: Declarations) -> Arc<[Weighted]> {
     let mut counts = BTreeMap::new();
-    for (call, _) in operations {
+    for (position, (call, _)) in operations.iter().enumerate() {
         let entry = counts.entry((call.function, &call.key, &call.value));
-        entry.or_insert((call, 0)).1 += 1;
+        entry.or_insert((call, position, 0)).2 += 1;
     }
 
-    let calls = counts
-        .into_values()
-        .filter(|(call, count)| *count > 1 || is_read(call));
-    calls.map(|(call, _)| (call.clone(), 1)).collect()
+    let mut calls = Vec::from_iter(counts.into_values());
+    calls.retain(|(call, _, count)| {
+        let operation = declarations.of(call.function);
+        operation
+            .repeatable
+            .unwrap_or(*count > 1 || !operation.is_update(&call.value))
+    });
+
+    // The name of a declared operation must not affect a draw. Stored runs rely on the order of the others.
+    calls
+        .sort_by_key(|&(call, position, _)| declarations.declared(call.function).map(|_| position));
+    calls
+        .into_iter()
+        .map(|(call, ..)| (call.clone(), 1))
+        .collect()
 }
 
 /// Returns how many operations are enough for a run whose pace is random.
@@ -291,9 +307,13 @@ fn in_order(operations: Vec<Weighted>) -> Box<dyn Generator> {
 }
 
 /// Returns the final operations of a client. Its first read may meet a connection that a fault has broken.
-fn finally(operations: Vec<Weighted>) -> Box<dyn Generator> {
+fn finally(operations: Vec<Weighted>, declarations: Declarations) -> Box<dyn Generator> {
     seq(operations.into_iter().map(|(call, _)| {
-        if is_read(&call) {
+        let operation = declarations.of(call.function);
+        if operation
+            .repeatable
+            .unwrap_or(!operation.is_update(&call.value))
+        {
             retried([call])
         } else {
             once(call)

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
+use tribunal_engine::plan::declarations::{Effect, Operation};
 use tribunal_engine::plan::generator::Call;
 use tribunal_histories::{Kind, NodeId};
 
-use super::is_read_only;
 use crate::output::shown;
-use crate::server::codec::CRASH;
 
 #[derive(Debug, Default)]
 pub(in crate::server) struct Answers {
@@ -20,14 +20,14 @@ pub(in crate::server) struct Answers {
 }
 
 impl Answers {
-    /// Records the end of a final operation. A read that fails has no answer, but any other may be refused by right.
-    pub(super) fn record(&mut self, node: NodeId, call: &Call, kind: Kind) {
-        let function = call.function.trim_start_matches("final-");
+    /// Records the end of a final operation. A failure is an answer only if the operation may be refused.
+    pub(super) fn record(&mut self, node: NodeId, operation: Operation, call: &Call, kind: Kind) {
+        let function = usual_name(call.function);
         if function == CRASH {
             return;
         }
 
-        let object = if function == "txn" {
+        let object = if operation.effect == Effect::Transaction {
             &call.value
         } else {
             &call.key
@@ -39,7 +39,7 @@ impl Answers {
         };
         self.nodes.entry(node).or_insert((name.clone(), false)).1 |= kind == Kind::Ok;
         *self.operations.entry(name).or_default() |=
-            kind == Kind::Ok || kind == Kind::Fail && !is_read_only(call);
+            kind == Kind::Ok || kind == Kind::Fail && operation.may_be_refused();
     }
 
     /// Names a final operation that no client got an answer to, or a node that served only probes. If nothing has
@@ -65,6 +65,7 @@ impl Answers {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::plan::declarations::Declarations;
     use tribunal_histories::Value;
 
     use super::*;
@@ -74,14 +75,16 @@ mod tests {
         let unanswered = |node, function, end| {
             let mut answers = Answers::default();
             answers.serving.extend(NodeId::all(2));
+            let of = |function| Declarations::default().of(function);
             let call = |function, key| Call::new(function, Value::text(key), Value::Nil);
-            answers.record(NodeId(0), &call("read", "x"), Kind::Fail);
-            answers.record(NodeId(0), &call("read", "x"), Kind::Ok);
-            answers.record(NodeId(node), &call(function, "y"), end);
+            answers.record(NodeId(0), of("read"), &call("read", "x"), Kind::Fail);
+            answers.record(NodeId(0), of("read"), &call("read", "x"), Kind::Ok);
+            answers.record(NodeId(node), of(function), &call(function, "y"), end);
             answers.unanswered(|node| node.to_string())
         };
 
         assert_eq!(unanswered(0, "read", Kind::Fail).unwrap(), "read y");
+        assert_eq!(unanswered(0, "receipts", Kind::Fail).unwrap(), "receipts y");
         assert_eq!(unanswered(0, "release", Kind::Info).unwrap(), "release y");
         assert_eq!(unanswered(0, "release", Kind::Fail), None);
         assert_eq!(

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tribunal_engine::plan::declarations::{Declarations, Effect, is_read_step};
 use tribunal_engine::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 use tribunal_histories::{Kind, Value};
 
@@ -14,6 +15,7 @@ const DRAWS_MAX: usize = 2_000;
 
 #[derive(Clone)]
 pub(super) struct Fresh {
+    declarations: Declarations,
     operations: Box<dyn Generator>,
     is_own: bool,
     /// How often the run has used each value that the generator has not yet come to. A value is skipped only that often,
@@ -21,29 +23,32 @@ pub(super) struct Fresh {
     used: BTreeMap<Value, usize>,
 }
 
-/// Lists the steps of a transaction that write.
-pub(super) fn written_steps(call: &Call) -> impl Iterator<Item = &Value> {
-    let steps = call.value.as_items().unwrap_or_default().iter();
-    steps.filter(|step| match step.as_items() {
-        Some([function, _, _]) => call.function == "txn" && function.as_name() != Some("r"),
-        _ => false,
-    })
-}
-
 impl Fresh {
     /// Returns the parts of a call that may have to be unique.
     fn values(&self, call: &Call) -> Vec<Value> {
+        if self.is_own {
+            let parts = [call.function.into(), call.key.clone(), call.value.clone()];
+            return vec![Value::list(parts)];
+        }
+
+        let operation = self.declarations.of(call.function);
+        if let Some(steps) = operation.steps(&call.value) {
+            return steps
+                .iter()
+                .filter(|it| !is_read_step(it))
+                .cloned()
+                .collect();
+        }
+
         let last = |value: &Value| value.as_items()?.last().cloned();
-        match call.function {
-            function if self.is_own => {
-                let parts = [function.into(), call.key.clone(), call.value.clone()];
-                vec![Value::list(parts)]
-            }
-            "txn" => written_steps(call).cloned().collect(),
-            "send" => Vec::from_iter(last(&call.value).and_then(|step| last(&step))),
-            "cas" => Vec::from_iter(last(&call.value)),
-            "add" | "append" | "enqueue" | "write" => vec![call.value.clone()],
-            _ => Vec::new(),
+        if !operation.has_unique_value {
+            Vec::new()
+        } else if self.declarations.has_logs() {
+            Vec::from_iter(last(&call.value).and_then(|step| last(&step)))
+        } else if operation.effect == Effect::CompareAndSet {
+            Vec::from_iter(last(&call.value))
+        } else {
+            vec![call.value.clone()]
         }
     }
 
@@ -89,8 +94,13 @@ pub(super) struct SharedFresh(Arc<Mutex<Fresh>>);
 
 impl SharedFresh {
     /// `operations` is the workload's generator in its initial state, without a pace or a limit.
-    pub(super) fn new(operations: Box<dyn Generator>, is_own: bool) -> Self {
+    pub(super) fn new(
+        operations: Box<dyn Generator>,
+        declarations: Declarations,
+        is_own: bool,
+    ) -> Self {
         Self(Arc::new(Mutex::new(Fresh {
+            declarations,
             operations,
             is_own,
             used: BTreeMap::new(),
@@ -158,7 +168,7 @@ mod tests {
                 Value::Int(number),
             )
         });
-        let fresh = SharedFresh::new(operations, false);
+        let fresh = SharedFresh::new(operations, Declarations::default(), false);
         fresh.lock().used = (1..=last_used).map(|it| (Value::Int(it), 1)).collect();
 
         let probe = deferred(move |context| {

@@ -5,19 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
+use tribunal_engine::plan::declarations::{Declarations, Effect};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::run::coverage::WRITING_TRANSACTION;
 use tribunal_histories::{Kind, NodeId, Value};
-
-use super::fresh::written_steps;
-use crate::server::codec::{CRASH, READS};
-
-/// The operations of built-in workloads that a healthy system may refuse, depending on its state.
-const CONDITIONAL: [&str; 6] = ["acquire", "cas", "delete", "dequeue", "release", "transfer"];
-
-/// The operations of built-in workloads that are probed even if they have never succeeded. The system may lack them,
-/// but then it must refuse them.
-const UPDATES: [&str; 5] = ["add", "append", "cas", "delete", "write"];
 
 /// How many attempts must fail after the deadline. The first may have begun before it, and the second may have met a
 /// stale connection.
@@ -83,6 +75,9 @@ impl Attempts {
 
 #[derive(Debug, Default)]
 struct Record {
+    is_update: bool,
+    /// True if the workload declares that a healthy system never refuses it.
+    is_never_refused: bool,
     /// The nodes at which it succeeded before the faults had ended, and before they began.
     worked: BTreeSet<NodeId>,
     worked_at_first: BTreeSet<NodeId>,
@@ -116,7 +111,8 @@ impl Record {
 
 #[derive(Debug, Default)]
 pub(in crate::server) struct Kinds {
-    /// True if the user has defined the operations, so that any of them may fail by right.
+    pub(super) declarations: Declarations,
+    /// True if the user has defined the operations, so that only the run shows which errors are refusals.
     pub(super) is_own: bool,
     /// The number of faults, once they have ended.
     pub(super) healed_faults: Option<usize>,
@@ -125,22 +121,38 @@ pub(in crate::server) struct Kinds {
     records: BTreeMap<&'static str, Record>,
 }
 
-/// Returns the kind of a call. A final read is a read, and a transaction that writes differs from one that does not.
-pub(super) fn kind_of(call: &Call) -> &'static str {
-    if written_steps(call).next().is_some() {
-        WRITING_TRANSACTION
-    } else {
-        call.function.trim_start_matches("final-")
-    }
-}
-
 impl Kinds {
+    pub(super) fn new(declarations: Declarations) -> Self {
+        Self {
+            declarations,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the kind of a call. A final read is a read. If the workload has only one name for transactions, those that
+    /// write are a kind of their own.
+    pub(super) fn kind_of(&self, call: &Call) -> &'static str {
+        let operation = self.declarations.of(call.function);
+        if operation.is_writing_transaction(&call.value)
+            && !self
+                .declarations
+                .any(|it| it.effect == Effect::Transaction && it != operation)
+        {
+            WRITING_TRANSACTION
+        } else {
+            usual_name(call.function)
+        }
+    }
+
     pub(super) fn record(&mut self, ended: &Ended<'_>) {
         if ended.call.function == CRASH {
             return;
         }
-        let (name, is_late) = (kind_of(ended.call), self.is_late(ended.at_us));
+        let (name, is_late) = (self.kind_of(ended.call), self.is_late(ended.at_us));
+        let operation = self.declarations.of(ended.call.function);
         let record = self.records.entry(name).or_default();
+        record.is_update |= operation.is_update(&ended.call.value);
+        record.is_never_refused = operation.refusable == Some(false);
 
         if self.healed_faults.is_none() {
             if ended.kind == Kind::Ok {
@@ -149,7 +161,7 @@ impl Kinds {
             }
             if ended.faults == 0 && ended.kind == Kind::Ok {
                 record.worked_at_first.insert(ended.node);
-            } else if ended.faults == 0 && self.is_own {
+            } else if ended.faults == 0 && self.is_own && !record.is_never_refused {
                 record.usual_errors.insert(ended.value.clone());
             }
             return;
@@ -165,7 +177,7 @@ impl Kinds {
         let is_refusal = if self.is_own {
             record.usual_errors.contains(ended.value)
         } else {
-            ended.kind == Kind::Fail && CONDITIONAL.contains(&name)
+            ended.kind == Kind::Fail && operation.may_be_refused()
         };
         attempts.refusals += u32::from(is_refusal);
         attempts.unknown += u32::from(ended.kind == Kind::Info);
@@ -178,9 +190,12 @@ impl Kinds {
         self.deadline_us.is_some_and(|it| now_us >= it)
     }
 
-    /// Returns whether an operation of this kind may have failed because of the state of the data.
-    pub(super) fn is_conditional(&self, name: &str) -> bool {
-        self.is_own || CONDITIONAL.contains(&name)
+    /// Returns whether a call may have failed because of the state of the data.
+    pub(super) fn is_conditional(&self, call: &Call) -> bool {
+        self.declarations
+            .of(call.function)
+            .refusable
+            .unwrap_or(self.is_own)
     }
 
     pub(super) fn has_worked_at(&self, name: &str, node: NodeId) -> bool {
@@ -232,7 +247,7 @@ impl Kinds {
     fn required(&self) -> impl Iterator<Item = (&'static str, &Record)> {
         let records = self.records.iter().map(|(name, record)| (*name, record));
         records.filter(|(name, record)| {
-            !record.worked.is_empty() || !self.is_own && UPDATES.contains(name)
+            !record.worked.is_empty() || !self.is_own && self.declarations.of(name).is_always_probed
         })
     }
 
@@ -242,17 +257,18 @@ impl Kinds {
         // The error of a former primary says more than that of a standby.
         let rank = |(node, it): &(&NodeId, &Attempts)| (record.worked.contains(node), it.count);
         let Some((_, most)) = record.attempts.iter().max_by_key(rank) else {
-            let is_update = |name| !READS.contains(&name);
             let mut others = self.required();
-            let has_other_update = others.any(|(name, it)| is_update(name) && it.successes() > 0);
+            let has_other_update = others.any(|(_, it)| it.is_update && it.successes() > 0);
             // It may have succeeded between the last fault and the end of the workload.
             return (Some(record.faults) != self.healed_faults)
                 .then_some(Problem::NotTried { has_other_update });
         };
 
         let (node, error) = (None, most.error.clone());
-        let is_certain =
-            |it: &Attempts| it.is_overdue() && it.refusals == 0 && (!self.is_own || it.is_silent());
+        let knows_refusals = !self.is_own || record.is_never_refused;
+        let is_certain = |it: &Attempts| {
+            it.is_overdue() && it.refusals == 0 && (knows_refusals || it.is_silent())
+        };
         Some(if attempts().all(is_certain) {
             Problem::Stuck { node, error }
         } else if self.is_own && attempts().all(Attempts::is_refused) {

@@ -13,32 +13,20 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use tribunal_checkers::CheckerEntry;
+use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{
     Call, Context, Generator, Invocation, Next, Update, deferred, phases, reserve, scripted, seq,
     sleep,
 };
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::run::system::drive::Options;
 use tribunal_histories::{Kind, NodeId};
 
 use super::fresh::SharedFresh;
-use super::kinds::{Kinds, kind_of};
-use super::{PAUSE_US, SharedRecovery, is_repeatable};
-use crate::server::codec::CRASH;
+use super::kinds::Kinds;
+use super::{PAUSE_US, SharedRecovery};
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
-
-/// The models that need all updates to precede the final reads, and whose updates overwrite nothing.
-const ACCUMULATING: [&str; 9] = [
-    "broadcast",
-    "convergence",
-    "g-counter",
-    "kafka",
-    "pn-counter",
-    "set",
-    "set-full",
-    "total-order",
-    "total-queue",
-];
 
 /// The pause before and after the probes, by which their times tell them from other operations.
 const MARGIN_US: u64 = 1_000;
@@ -52,17 +40,17 @@ const DETOURS_MAX: u32 = 100;
 
 /// Returns whether the final operations also precede the probes.
 fn reads_first(plan: &Plan, listing: &Listing) -> bool {
-    if ACCUMULATING.contains(&plan.workload.model) {
+    if ModelTraits::of(plan.workload.model).accumulates {
         return false;
     }
-    if plan.settings.own_workload(plan.workload).is_none() || listing.finals.is_empty() {
+    if !plan.has_own_workload() || listing.finals.is_empty() {
         return true;
     }
 
     // The user's checker may assume that nothing follows an operation that is only ever final.
     let is_harmless = |call: &Call| {
         let is_ordinary = listing.functions.contains(call.function);
-        is_repeatable(call) && (is_ordinary || !has_plain_checker(plan))
+        plan.declarations().may_be_repeated(call) && (is_ordinary || !has_plain_checker(plan))
     };
     // A checker that holds eventually sees only the last round anyway.
     let model = plan.workload.model;
@@ -90,7 +78,7 @@ impl SharedRecovery {
             let operations = (plan.workload.operations)(&plan.options_of(options.seed));
             reserve([(plan.clients(), operations)], seq([]))
         });
-        let fresh = SharedFresh::new(operations, is_own);
+        let fresh = SharedFresh::new(operations, plan.declarations(), is_own);
         self.lock().kinds.is_own = is_own;
 
         let (shared, listed, source) = (self.clone(), listing.clone(), fresh.clone());
@@ -192,10 +180,16 @@ impl Probes {
     }
 
     /// Draws an operation for a node, of one of these kinds, or of any if there are none.
-    fn draw(&self, context: &mut Context, node: NodeId, names: &[&str]) -> Option<Invocation> {
+    fn draw(
+        &self,
+        context: &mut Context,
+        kinds: &Kinds,
+        node: NodeId,
+        names: &[&str],
+    ) -> Option<Invocation> {
         let invocation = self.fresh.lock().find(context, |it| {
             (self.is_own || self.clients[it.thread] == node)
-                && (names.is_empty() || names.contains(&kind_of(&it.call)))
+                && (names.is_empty() || names.contains(&kinds.kind_of(&it.call)))
         })?;
         if !self.is_own {
             return Some(invocation);
@@ -222,7 +216,7 @@ impl Probes {
         self.prober(node).has_changed = needs_change;
         if needs_change || self.reserved > 0 {
             self.reserved = self.reserved.saturating_sub(1);
-            if let Some(any) = self.draw(context, node, &[]) {
+            if let Some(any) = self.draw(context, kinds, node, &[]) {
                 return Some(any);
             }
             self.reserved = 0;
@@ -233,7 +227,7 @@ impl Probes {
             if wanted.is_empty() {
                 return None;
             }
-            if let Some(probe) = self.draw(context, node, &wanted) {
+            if let Some(probe) = self.draw(context, kinds, node, &wanted) {
                 return Some(probe);
             }
 
@@ -243,7 +237,7 @@ impl Probes {
                 && !kinds.is_late(context.time_us)
             {
                 self.prober(node).detours += 1;
-                if let Some(any) = self.draw(context, node, &[]) {
+                if let Some(any) = self.draw(context, kinds, node, &[]) {
                     return Some(any);
                 }
             }
@@ -302,7 +296,7 @@ impl Generator for Probes {
 
         let is_refused = event.kind == Kind::Fail;
         prober.needs_change =
-            is_refused && !prober.has_changed && recovery.kinds.is_conditional(kind_of(call));
+            is_refused && !prober.has_changed && recovery.kinds.is_conditional(call);
 
         // Each unknown outcome restarts a client and burdens the checker, so these are rarer.
         let shortest_us = if is_refused {

@@ -19,6 +19,7 @@ use super::symptom::{Symptom, parts};
 use crate::judge::evidence::{Evidence, Omission};
 use crate::judge::{Outcomes, holds};
 use crate::plan::affinity::Affinity;
+use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
 use crate::plan::script::{Layout, Script};
 use crate::run::coverage::Coverage;
@@ -333,6 +334,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {
         self.scripted().script_of(seed, attempt)
+    }
+
+    fn declarations(&self) -> Declarations {
+        self.scripted().declarations()
     }
 
     fn variations(&self) -> u64 {

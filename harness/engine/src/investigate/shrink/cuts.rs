@@ -147,7 +147,10 @@ impl Shrinker<'_> {
             return;
         };
         let cause = &best.parts[first];
-        let is_update = cause.operation().is_some_and(|it| it.is_update());
+        let declarations = self.trials.subject.declarations();
+        let is_update = cause
+            .operation()
+            .is_some_and(|it| !it.is_read(declarations));
         let shows_later = first == last || best.parts[last].is_last();
         if !is_update || cause.is_last() || !shows_later {
             return;
@@ -387,8 +390,9 @@ impl Shrinker<'_> {
         self.retain(best, &|part| {
             part.operation().is_none_or(|it| keys.contains(&it.key))
         });
+        let declarations = self.trials.subject.declarations();
         self.retain(best, &|part| {
-            part.operation().is_none_or(|it| it.is_update())
+            part.operation().is_none_or(|it| !it.is_read(declarations))
         });
         for thread in groups(&best.parts, |it| Some(it.operation()?.thread)) {
             self.retain(best, &|part| {

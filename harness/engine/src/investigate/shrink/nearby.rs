@@ -17,6 +17,7 @@ use crate::investigate::regression::State;
 use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
 use crate::plan::affinity::Affinity;
+use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::{Fault, MemberChange, log_uniform};
 use crate::plan::script::parts::Part;
 use crate::plan::script::{Script, ScriptedOperation};
@@ -48,12 +49,14 @@ pub fn search_near(
     let original = Outcomes::new(seed, History::default(), Verdict::merge("run", Vec::new()));
     let seen = Mutex::new(Seen::default());
     let lock = || seen.lock().unwrap_or_else(PoisonError::into_inner);
+    let declarations = subject.declarations();
     let variant = |number: usize| {
         if number == count {
-            with_later_read(script, number)
+            with_later_read(script, declarations, number)
         } else {
             variant(
                 script,
+                declarations,
                 number,
                 subject.cluster().map(|it| script.affinity(it)),
             )
@@ -118,9 +121,18 @@ pub fn search_near(
 
 /// Returns the script itself with its last read repeated at the end. A fixed program may refuse or delay the few
 /// operations that the failure needed.
-fn with_later_read(script: &Script, number: usize) -> (Script, Attempt) {
+fn with_later_read(
+    script: &Script,
+    declarations: Declarations,
+    number: usize,
+) -> (Script, Attempt) {
     let mut longer = script.clone();
-    longer.add_final(script.operations.iter().rfind(|it| !it.is_update()));
+    longer.add_final(
+        script
+            .operations
+            .iter()
+            .rfind(|it| it.is_read(declarations)),
+    );
     let attempt = Attempt {
         number,
         variation: 0,
@@ -246,7 +258,12 @@ impl Seen {
 }
 
 /// Returns a numbered variant of a script. The first is the script itself, and the next ones only rename its nodes.
-fn variant(script: &Script, number: usize, cluster: Option<Affinity>) -> (Script, Attempt) {
+fn variant(
+    script: &Script,
+    declarations: Declarations,
+    number: usize,
+    cluster: Option<Affinity>,
+) -> (Script, Attempt) {
     let mut attempt = Attempt {
         number,
         variation: 0,
@@ -285,7 +302,7 @@ fn variant(script: &Script, number: usize, cluster: Option<Affinity>) -> (Script
         attempt.variation = number as u64;
         let rng = &mut Stream::NEARBY_RUN.of(attempt.variation);
         retime(&mut later, attempt.shared_us, rng);
-        repeat_last_read(&mut later, rng);
+        repeat_last_read(&mut later, declarations, rng);
     }
 
     parts.append(&mut later);
@@ -334,9 +351,9 @@ fn retime(parts: &mut [Part], origin_us: u64, rng: &mut Draw) {
 }
 
 /// Repeats the last read, which shows the failure if it comes at the right moment.
-fn repeat_last_read(parts: &mut Vec<Part>, rng: &mut Draw) {
+fn repeat_last_read(parts: &mut Vec<Part>, declarations: Declarations, rng: &mut Draw) {
     let last = parts.iter().filter_map(Part::operation).next_back();
-    if let Some(read) = last.filter(|it| !it.is_update()).cloned() {
+    if let Some(read) = last.filter(|it| it.is_read(declarations)).cloned() {
         for _ in 0..4 {
             let at_us = read.at_us + log_uniform(rng, 10_000, 1_000_000);
             parts.push(Part::Operation(ScriptedOperation {

@@ -133,11 +133,9 @@ impl Interpreter {
         self.context.threads.len()
     }
 
-    /// Returns whether the operation in flight on a thread is a read.
-    pub(crate) fn is_reading(&self, thread: usize) -> bool {
-        self.context.in_flight[thread]
-            .as_ref()
-            .is_some_and(|it| it.call.is_read())
+    /// Returns the call in flight on a thread.
+    pub(crate) fn call_of(&self, thread: usize) -> Option<&Call> {
+        self.context.in_flight[thread].as_ref().map(|it| &it.call)
     }
 
     /// Returns whether no operation is in flight.

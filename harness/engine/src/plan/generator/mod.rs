@@ -53,10 +53,6 @@ impl Call {
             value: value.into(),
         }
     }
-
-    pub(crate) fn is_read(&self) -> bool {
-        ["read", "local-read", "poll"].contains(&self.function)
-    }
 }
 
 /// A call that a process has to make now.

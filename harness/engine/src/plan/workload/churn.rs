@@ -4,6 +4,7 @@ use tribunal_histories::Value;
 
 use super::entry::{Entry, Options, USUAL};
 use super::probe;
+use crate::plan::declarations::{Declarations, Effect, Operation, defaults};
 use crate::plan::generator::{Call, Generator, calls};
 
 pub(super) const ENTRY: Entry = Entry {
@@ -26,6 +27,13 @@ pub(super) const ENTRY: Entry = Entry {
     settles_us: 5_000_000,
     ..USUAL
 };
+
+pub(super) const OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ,
+    Operation::new("join", Effect::Update),
+    Operation::new("remove", Effect::Update),
+    Operation::new("take", Effect::Update),
+]);
 
 fn operations(options: &Options) -> Box<dyn Generator> {
     let members: Vec<_> = (3..=options.nodes.max(3))

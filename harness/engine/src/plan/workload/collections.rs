@@ -6,6 +6,7 @@ use tribunal_histories::Value;
 use super::entry::{Entry, MAELSTROM_SETTLES_US, Options, System, USUAL};
 use super::operations::{keys, numbered};
 use super::probe::{self, Probe};
+use crate::plan::declarations::{Declarations, Effect, Operation, Returns, defaults};
 use crate::plan::generator::{Call, Generator, calls};
 
 pub(super) const APPEND: Entry = Entry {
@@ -26,6 +27,15 @@ pub(super) const APPEND: Entry = Entry {
     operations: appends,
     keys,
     ..USUAL
+};
+
+pub(super) const APPEND_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", "x", Value::Nil)),
+    large_write: Some("append"),
+    ..Declarations::new(&[
+        defaults::READ.returning(Returns::NumbersOrNull),
+        defaults::APPEND,
+    ])
 };
 
 fn appends(options: &Options) -> Box<dyn Generator> {
@@ -64,6 +74,14 @@ pub(super) const TOTAL_ORDER: Entry = Entry {
     ..USUAL
 };
 
+pub(super) const TOTAL_ORDER_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("local-read", Value::Nil, Value::Nil)),
+    ..Declarations::new(&[
+        defaults::LOCAL_READ.returning(Returns::Numbers),
+        defaults::APPEND,
+    ])
+};
+
 pub(super) const SET: Entry = Entry {
     name: "set",
     systems: &[System::Program],
@@ -78,6 +96,12 @@ pub(super) const SET: Entry = Entry {
     operations: |_| numbered("add", "read", 500_000),
     final_read: "final-read",
     ..USUAL
+};
+
+pub(super) const SET_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", Value::Nil, Value::Nil)),
+    hides_duplicates: true,
+    ..Declarations::new(&[defaults::READ.returning(Returns::Numbers), defaults::ADD])
 };
 
 /// Without a final read, the runs show little.
@@ -105,6 +129,11 @@ pub(super) const BROADCAST: Entry = Entry {
     ..G_SET
 };
 
+pub(super) const BROADCAST_OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ.returning(Returns::Numbers),
+    Operation::new("broadcast", Effect::Update),
+]);
+
 pub(super) const QUEUE: Entry = Entry {
     name: "queue",
     model: "total-queue",
@@ -122,6 +151,18 @@ pub(super) const QUEUE: Entry = Entry {
     ..SET
 };
 
+pub(super) const QUEUE_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("dequeue", Value::Nil, Value::Nil)),
+    ..Declarations::new(&[
+        Operation {
+            has_unique_value: true,
+            ..Operation::new("enqueue", Effect::Update)
+        },
+        defaults::DEQUEUE.returning(Returns::Elements),
+        defaults::DRAIN.returning(Returns::Elements),
+    ])
+};
+
 pub(super) const COUNTER: Entry = Entry {
     name: "counter",
     model: "pn-counter",
@@ -134,6 +175,11 @@ pub(super) const COUNTER: Entry = Entry {
     ],
     operations: |_| additions(|draw| draw.below(11).cast_signed() - 5),
     ..SET
+};
+
+pub(super) const COUNTER_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", Value::Nil, Value::Nil)),
+    ..Declarations::new(&[defaults::READ.returning(Returns::Number), defaults::ADD])
 };
 
 /// Like `COUNTER`, for nodes that spread updates by gossip.

@@ -5,6 +5,7 @@ use tribunal_histories::{History, Outcome, Value};
 use super::entry::{Entry, USUAL};
 use super::operations::{numbered, retried};
 use super::probe::{self, Probe};
+use crate::plan::declarations::{Declarations, Effect, Operation, Returns, defaults};
 use crate::plan::generator::Call;
 
 pub(super) const ENTRY: Entry = Entry {
@@ -32,6 +33,11 @@ pub(super) const ENTRY: Entry = Entry {
     final_operations: Some(|_| retried([Call::new("propose", Value::Nil, -1)])),
     ..USUAL
 };
+
+pub(super) const OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ,
+    Operation::new("propose", Effect::Update).returning(Returns::Number),
+]);
 
 /// Returns whether a proposer got its own value as an answer, or another one.
 fn was_answered(history: &History, wanted: fn(bool) -> bool) -> bool {

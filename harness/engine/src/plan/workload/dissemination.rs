@@ -5,6 +5,7 @@ use tribunal_histories::Value;
 use super::entry::{Entry, Options, USUAL};
 use super::operations::keys;
 use super::probe;
+use crate::plan::declarations::{Declarations, defaults};
 use crate::plan::generator::{Call, Generator, calls};
 
 pub(super) const ENTRY: Entry = Entry {
@@ -29,6 +30,13 @@ pub(super) const ENTRY: Entry = Entry {
     settles_us: 2_000_000,
     ..USUAL
 };
+
+pub(super) const OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ,
+    defaults::WRITE,
+    defaults::DELETE,
+    defaults::ADD,
+]);
 
 /// Returns the keys of counters: those of registers, with a `+` in front.
 fn counters(options: &Options) -> Vec<Value> {

@@ -11,6 +11,7 @@ use tribunal_histories::{Kind, Value};
 
 use super::entry::{Entry, Options, System, USUAL};
 use super::probe;
+use crate::plan::declarations::{Declarations, Effect, Operation, Returns, defaults};
 use crate::plan::generator::{Call, Context, Generator, Next, Update, once, seq};
 
 pub(super) const ENTRY: Entry = Entry {
@@ -45,6 +46,19 @@ pub(super) const ENTRY: Entry = Entry {
         seq([once(crash()), polls.boxed()]).time_limit(LAST_POLLS_US)
     }),
     ..USUAL
+};
+
+pub(super) const OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("assign", Value::Nil, Value::list(["0".into()]))),
+    ..Declarations::new(&[
+        Operation {
+            has_unique_value: true,
+            ..Operation::new("send", Effect::Update).returning(Returns::Offsets)
+        },
+        defaults::POLL.returning(Returns::Offsets),
+        defaults::ASSIGN.returning(Returns::Offsets),
+        Operation::new("commit", Effect::Update),
+    ])
 };
 
 /// How long the final polls take, in microseconds.

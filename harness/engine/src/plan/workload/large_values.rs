@@ -12,10 +12,6 @@ use crate::plan::generator::Call;
 /// The sizes that are tried: above a disk sector, a page, a 16-bit length, and a socket's receive and send buffers.
 pub const SIZES: [u64; 5] = [600, 6_000, 80_000, 300_000, 2_600_000];
 
-/// The workloads whose checkers accept any value, each with the operation that writes one.
-pub const WRITES: [(&str, &str); 3] =
-    [("append", "append"), ("kv", "write"), ("register", "write")];
-
 /// Returns the short form of a number with this many bytes of padding.
 pub fn padded(number: i64, bytes: u64) -> Value {
     Value::text(&format!("{number}+{bytes}B"))
@@ -30,10 +26,9 @@ pub fn has_large_value(value: &Value) -> bool {
     }
 }
 
-/// Pads the value of a call. Returns false if the call writes no number.
+/// Pads the value of a write. Returns false if that is no number.
 pub(crate) fn enlarge(call: &mut Call, bytes: u64) -> bool {
-    let is_write = WRITES.iter().any(|it| it.1 == call.function);
-    let Some(number) = call.value.as_int().filter(|_| is_write) else {
+    let Some(number) = call.value.as_int() else {
         return false;
     };
     call.value = padded(number, bytes);

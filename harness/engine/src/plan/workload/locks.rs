@@ -5,6 +5,7 @@ use tribunal_histories::Value;
 use super::entry::{Entry, System, USUAL};
 use super::operations::retried;
 use super::probe;
+use crate::plan::declarations::{Declarations, Returns, defaults};
 use crate::plan::generator::{Call, calls};
 
 pub(super) const LOCK: Entry = Entry {
@@ -33,12 +34,26 @@ pub(super) const LOCK: Entry = Entry {
     ..USUAL
 };
 
+pub(super) const LOCK_OPERATIONS: Declarations = Declarations {
+    // No client holds the lock yet.
+    harmless_call: Some(|| call("release")),
+    ..Declarations::new(&[defaults::ACQUIRE, defaults::RELEASE])
+};
+
 pub(super) const FENCED_LOCK: Entry = Entry {
     name: "fenced-lock",
     model: "fenced-lock",
     about: "Like lock, but acquiring it returns a token that must be greater than all earlier ones. Finds tokens that \
             repeat or decrease, which would let storage accept writes from a former holder.",
     ..LOCK
+};
+
+pub(super) const FENCED_LOCK_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| call("release")),
+    ..Declarations::new(&[
+        defaults::ACQUIRE.returning(Returns::Number),
+        defaults::RELEASE,
+    ])
 };
 
 fn call(function: &'static str) -> Call {

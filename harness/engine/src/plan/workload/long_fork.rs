@@ -8,7 +8,8 @@ use tribunal_histories::Value;
 use super::entry::{Entry, Options, System, USUAL};
 use super::operations::retried;
 use super::probe;
-use super::transactions::step;
+use super::transactions::{read_first_key, step};
+use crate::plan::declarations::{Declarations, Returns, defaults};
 use crate::plan::generator::{Call, Generator, calls};
 
 pub(super) const ENTRY: Entry = Entry {
@@ -24,6 +25,13 @@ pub(super) const ENTRY: Entry = Entry {
     keys: |_| Vec::new(),
     final_operations: Some(|_| retried([read(0)])),
     ..USUAL
+};
+
+pub(super) const OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(read_first_key),
+    needs_transactions: true,
+    hides_duplicates: true,
+    ..Declarations::new(&[defaults::TXN.returning(Returns::RegisterSteps)])
 };
 
 /// The number of keys that are read together.

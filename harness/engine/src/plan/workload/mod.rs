@@ -26,6 +26,7 @@ mod transfers;
 
 use tribunal_histories::{EventRecord, Kind, Process, SortedSet, Value};
 
+use crate::plan::declarations::{Declarations, defaults};
 use crate::plan::generator::{Call, Context, Generator, deferred, seq, sleep};
 use crate::util::spelling;
 
@@ -46,35 +47,49 @@ pub struct Workload {
     pub final_generator: Box<dyn Generator>,
 }
 
-/// All workloads.
-pub const REGISTRY: &[Entry] = &[
-    collections::APPEND,
-    collections::TOTAL_ORDER,
-    churn::ENTRY,
-    consensus::ENTRY,
-    dissemination::ENTRY,
-    services::ECHO,
-    services::UNIQUE_IDS,
-    collections::BROADCAST,
-    collections::SET,
-    collections::G_SET,
-    collections::COUNTER,
-    collections::G_COUNTER,
-    collections::PN_COUNTER,
-    locks::LOCK,
-    locks::FENCED_LOCK,
-    long_fork::ENTRY,
-    registers::KV,
-    registers::LIN_KV,
-    kafka::ENTRY,
-    registers::MEMBERSHIP,
-    collections::QUEUE,
-    registers::REGISTER,
-    transactions::LISTS,
-    transactions::REGISTERS,
-    transfers::ENTRY,
-    transfers::BANK,
+/// Each workload, with the declarations of its operations.
+const BUILT_IN: &[(Entry, Declarations)] = &[
+    (collections::APPEND, collections::APPEND_OPERATIONS),
+    (
+        collections::TOTAL_ORDER,
+        collections::TOTAL_ORDER_OPERATIONS,
+    ),
+    (churn::ENTRY, churn::OPERATIONS),
+    (consensus::ENTRY, consensus::OPERATIONS),
+    (dissemination::ENTRY, dissemination::OPERATIONS),
+    (services::ECHO, services::ECHO_OPERATIONS),
+    (services::UNIQUE_IDS, services::UNIQUE_IDS_OPERATIONS),
+    (collections::BROADCAST, collections::BROADCAST_OPERATIONS),
+    (collections::SET, collections::SET_OPERATIONS),
+    (collections::G_SET, collections::SET_OPERATIONS),
+    (collections::COUNTER, collections::COUNTER_OPERATIONS),
+    (collections::G_COUNTER, collections::COUNTER_OPERATIONS),
+    (collections::PN_COUNTER, collections::COUNTER_OPERATIONS),
+    (locks::LOCK, locks::LOCK_OPERATIONS),
+    (locks::FENCED_LOCK, locks::FENCED_LOCK_OPERATIONS),
+    (long_fork::ENTRY, long_fork::OPERATIONS),
+    (registers::KV, registers::KV_OPERATIONS),
+    (registers::LIN_KV, registers::LIN_KV_OPERATIONS),
+    (kafka::ENTRY, kafka::OPERATIONS),
+    (registers::MEMBERSHIP, registers::MEMBERSHIP_OPERATIONS),
+    (collections::QUEUE, collections::QUEUE_OPERATIONS),
+    (registers::REGISTER, registers::REGISTER_OPERATIONS),
+    (transactions::LISTS, transactions::LIST_OPERATIONS),
+    (transactions::REGISTERS, transactions::REGISTER_OPERATIONS),
+    (transfers::ENTRY, transfers::OPERATIONS),
+    (transfers::BANK, transfers::OPERATIONS),
 ];
+
+/// All workloads.
+pub const REGISTRY: &[Entry] = &{
+    let mut entries = [USUAL; BUILT_IN.len()];
+    let mut index = 0;
+    while index < entries.len() {
+        entries[index] = BUILT_IN[index].0;
+        index += 1;
+    }
+    entries
+};
 
 /// Workloads that have different names for different kinds of systems. Either name finds the one that the system has.
 const SYNONYMS: [[&str; 2]; 4] = [
@@ -126,6 +141,16 @@ impl Entry {
     }
 }
 
+impl Declarations {
+    /// Returns the declarations of a built-in workload. Any other entry has none, even if it has the same name.
+    pub fn built_in(entry: &Entry) -> Self {
+        let found = BUILT_IN
+            .iter()
+            .find(|(it, _)| (it.name, it.about) == (entry.name, entry.about));
+        found.map_or_else(Self::default, |it| it.1)
+    }
+}
+
 impl Workload {
     /// Returns a workload of these operations, with the size and pace of the options. At the end, each client does
     /// `last`.
@@ -173,8 +198,8 @@ pub fn written(events: &[EventRecord]) -> SortedSet<Value> {
     let keys = begun
         .filter(is_client)
         .flat_map(|event| match &*event.function {
-            "txn" => transactions::written(&event.value),
-            function if function.ends_with("read") => Vec::new(),
+            function if function == defaults::TXN.name => transactions::written(&event.value),
+            function if defaults::is_named_read(function) => Vec::new(),
             _ => vec![event.key.clone()],
         });
     keys.collect()

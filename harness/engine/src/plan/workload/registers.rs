@@ -6,6 +6,7 @@ use tribunal_histories::{Kind, Value};
 use super::entry::{Entry, Options, System, USUAL};
 use super::operations::keys;
 use super::probe;
+use crate::plan::declarations::{Declarations, Effect, Operation, Returns, defaults};
 use crate::plan::generator::{Call, Context, Generator, Next, Update, calls, reserve};
 
 pub(super) const REGISTER: Entry = Entry {
@@ -36,6 +37,16 @@ pub(super) const REGISTER: Entry = Entry {
     ..USUAL
 };
 
+pub(super) const REGISTER_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", Value::Nil, Value::Nil)),
+    large_write: Some("write"),
+    ..Declarations::new(&[
+        defaults::READ.returning(Returns::NumberOrNull),
+        defaults::WRITE,
+        defaults::CAS,
+    ])
+};
+
 pub(super) const MEMBERSHIP: Entry = Entry {
     name: "membership",
     systems: &[System::Cluster],
@@ -57,6 +68,16 @@ pub(super) const MEMBERSHIP: Entry = Entry {
     ..REGISTER
 };
 
+pub(super) const MEMBERSHIP_OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ.returning(Returns::NumberOrNull),
+    defaults::WRITE,
+    defaults::CAS,
+    Operation::new("reconfigure", Effect::Update),
+    Operation::new("add-node", Effect::Update),
+    Operation::new("remove-node", Effect::Update),
+    Operation::new("transfer-leadership", Effect::Update),
+]);
+
 pub(super) const KV: Entry = Entry {
     name: "kv",
     model: "kv",
@@ -77,6 +98,17 @@ pub(super) const KV: Entry = Entry {
     ..REGISTER
 };
 
+pub(super) const KV_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", "x", Value::Nil)),
+    large_write: Some("write"),
+    ..Declarations::new(&[
+        defaults::READ.returning(Returns::NumberOrNull),
+        defaults::WRITE,
+        defaults::CAS,
+        defaults::DELETE,
+    ])
+};
+
 /// Like `KV`, as Maelstrom has it: keys are numbers, and nothing is deleted.
 pub(super) const LIN_KV: Entry = Entry {
     name: "lin-kv",
@@ -95,6 +127,12 @@ pub(super) const LIN_KV: Entry = Entry {
     keys: numbers,
     ..KV
 };
+
+pub(super) const LIN_KV_OPERATIONS: Declarations = Declarations::new(&[
+    defaults::READ.returning(Returns::NumberOrNull),
+    defaults::WRITE,
+    defaults::CAS,
+]);
 
 fn numbers(options: &Options) -> Vec<Value> {
     let numbers = 0..i64::from(options.keys.max(1));

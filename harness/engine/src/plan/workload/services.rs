@@ -4,6 +4,7 @@ use tribunal_histories::Value;
 
 use super::entry::{Entry, System, USUAL};
 use super::probe;
+use crate::plan::declarations::{Declarations, Effect, Operation, Returns};
 use crate::plan::generator::{Call, calls};
 
 pub(super) const ECHO: Entry = Entry {
@@ -24,6 +25,9 @@ pub(super) const ECHO: Entry = Entry {
     ..USUAL
 };
 
+pub(super) const ECHO_OPERATIONS: Declarations =
+    Declarations::new(&[Operation::new("echo", Effect::Update).returning(Returns::Any)]);
+
 pub(super) const UNIQUE_IDS: Entry = Entry {
     name: "unique-ids",
     systems: &[System::Maelstrom, System::Program],
@@ -34,4 +38,12 @@ pub(super) const UNIQUE_IDS: Entry = Entry {
     evidence: &[&["generate"]],
     operations: |_| calls(|_| Call::new("generate", Value::Nil, Value::Nil)),
     ..ECHO
+};
+
+pub(super) const UNIQUE_IDS_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("generate", Value::Nil, Value::Nil)),
+    hides_duplicates: true,
+    ..Declarations::new(
+        &[Operation::new("generate", Effect::Update).returning(Returns::Identifier)],
+    )
 };

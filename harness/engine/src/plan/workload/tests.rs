@@ -3,8 +3,8 @@
 use tribunal_histories::Kind;
 
 use super::*;
-use crate::plan::generator::Interpreter;
 use crate::plan::generator::tests::schedule;
+use crate::plan::generator::{Interpreter, Next};
 use Kind::{Info, Ok};
 
 /// Returns the operations of a workload, and its final ones, if all end in this way.
@@ -148,4 +148,28 @@ fn a_synonym_finds_the_workload_that_the_system_has() {
         assert_eq!(Entry::find_for(system, synonym).unwrap().name, name);
     }
     assert!(Entry::find_for(System::Cluster, "set").is_err());
+}
+
+#[test]
+fn every_operation_that_is_drawn_is_declared() {
+    for entry in REGISTRY {
+        let declarations = Declarations::built_in(entry);
+        let operations = (entry.operations)(&Options::default()).limit(500);
+        let mut clients = Interpreter::new(operations, Options::default().concurrency, 1);
+
+        let mut names = entry.evidence.concat();
+        while let Next::Operation(it) = clients.next(0) {
+            clients.complete(0, it.thread, Ok, &Value::Nil);
+            names.push(it.call.function);
+        }
+
+        names.retain(|it| ![defaults::CRASH, transactions::WRITING_TRANSACTION].contains(it));
+        for name in names {
+            assert!(
+                declarations.declared(name).is_some(),
+                "{name} of {}",
+                entry.name
+            );
+        }
+    }
 }

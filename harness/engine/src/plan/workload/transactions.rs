@@ -9,6 +9,7 @@ use tribunal_histories::{History, Value};
 use super::entry::{Entry, Options, System, USUAL};
 use super::operations::retried;
 use super::probe::{self, Probe};
+use crate::plan::declarations::{Declarations, Returns, defaults};
 use crate::plan::generator::{Call, Generator, calls, deferred};
 use crate::util::quantity::counted;
 
@@ -31,6 +32,12 @@ pub(super) const LISTS: Entry = Entry {
     ..USUAL
 };
 
+pub(super) const LIST_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(read_first_key),
+    needs_transactions: true,
+    ..Declarations::new(&[defaults::TXN.returning(Returns::ListSteps)])
+};
+
 pub(super) const REGISTERS: Entry = Entry {
     name: "txn-rw-register",
     model: "txn-rw-register",
@@ -39,6 +46,12 @@ pub(super) const REGISTERS: Entry = Entry {
             more.",
     operations: |options| transactions("w", options),
     ..LISTS
+};
+
+pub(super) const REGISTER_OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(read_first_key),
+    needs_transactions: true,
+    ..Declarations::new(&[defaults::TXN.returning(Returns::RegisterSteps)])
 };
 
 /// The shape of transactions.
@@ -99,6 +112,14 @@ fn transactions(write: &'static str, options: &Options) -> Box<dyn Generator> {
         });
         Call::new("txn", Value::Nil, Value::list(steps.collect::<Vec<_>>()))
     })
+}
+
+pub(super) fn read_first_key() -> Call {
+    Call::new(
+        "txn",
+        Value::Nil,
+        Value::list([step("r", Value::Int(0), Value::Nil)]),
+    )
 }
 
 pub(super) fn step(function: &str, key: impl Into<Value>, value: Value) -> Value {

@@ -5,6 +5,7 @@ use tribunal_histories::Value;
 
 use super::entry::{Entry, System, USUAL};
 use super::probe;
+use crate::plan::declarations::{Declarations, Returns, defaults};
 use crate::plan::generator::{Call, calls};
 
 pub(super) const ENTRY: Entry = Entry {
@@ -32,6 +33,15 @@ pub(super) const BANK: Entry = Entry {
     systems: &[System::Program],
     model: "bank",
     ..ENTRY
+};
+
+pub(super) const OPERATIONS: Declarations = Declarations {
+    harmless_call: Some(|| Call::new("read", Value::Nil, Value::Nil)),
+    needs_transactions: true,
+    ..Declarations::new(&[
+        defaults::READ.returning(Returns::Balances),
+        defaults::TRANSFER,
+    ])
 };
 
 /// The names of the accounts.

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use tribunal_histories::{Kind, NodeId, NodeSet, SortedMap, Value};
 
 use super::{Coverage, Operations, WRITING_TRANSACTION};
+use crate::plan::declarations::Declarations;
 use crate::plan::generator::Call;
 use crate::plan::nemesis::{Fault, Progress};
 
@@ -18,6 +19,7 @@ const LONG_US: u64 = 5_000_000;
 /// The coverage of a running run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CoverageWatch {
+    pub(crate) declarations: Declarations,
     coverage: Coverage,
     /// For each thread, its operation in flight.
     in_flight: SortedMap<usize, OpenOperation>,
@@ -77,7 +79,10 @@ impl CoverageWatch {
     pub(crate) fn begin(&mut self, now_us: u64, thread: usize, call: &Call) {
         let open = OpenOperation {
             function: call.function,
-            is_writing_transaction: call.function == "txn" && writes(&call.value),
+            is_writing_transaction: self
+                .declarations
+                .of(call.function)
+                .is_writing_transaction(&call.value),
             began_us: now_us,
         };
         self.in_flight.insert(thread, open);
@@ -184,17 +189,6 @@ impl CoverageWatch {
             !is_over
         });
     }
-}
-
-/// Returns whether a transaction writes something.
-fn writes(steps: &Value) -> bool {
-    let reads = |step: &Value| {
-        let function = step.as_items().and_then(<[_]>::first);
-        function.and_then(Value::as_name) == Some("r")
-    };
-    steps
-        .as_items()
-        .is_some_and(|steps| !steps.iter().all(reads))
 }
 
 #[cfg(test)]

@@ -71,6 +71,7 @@ pub fn drive(
     stop: &dyn Fn() -> bool,
 ) -> Driven {
     let _span = log::enter_run(options.seed);
+    let declarations = subject.declarations();
     let mut driver = AuditDriver {
         subject,
         orchestrator: Orchestrator::new(
@@ -79,7 +80,8 @@ pub fn drive(
             options.concurrency,
             options.seed,
             options.nemesis,
-        ),
+        )
+        .with_declarations(declarations),
         timeout_us: options.timeout_us,
         deadlines_us: BTreeMap::new(),
         healed_after: None,

@@ -8,6 +8,7 @@ use std::ops::Range;
 use tribunal_histories::{Kind, NodeId};
 
 use super::read_back::ReadBack;
+use crate::plan::declarations::{Declarations, Effect};
 use crate::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 use crate::plan::workload::large_values;
 
@@ -45,6 +46,7 @@ pub(super) struct Client {
 }
 
 pub(super) struct Load {
+    declarations: Declarations,
     operations: Box<dyn Generator>,
     pub(super) clients: Vec<Client>,
     /// The mean time between two operations, and when the next is due.
@@ -75,7 +77,12 @@ pub(super) struct Load {
 }
 
 impl Load {
-    pub(super) fn new(operations: Box<dyn Generator>, nodes: &[NodeId], gap_us: u64) -> Self {
+    pub(super) fn new(
+        operations: Box<dyn Generator>,
+        declarations: Declarations,
+        nodes: &[NodeId],
+        gap_us: u64,
+    ) -> Self {
         let client = |node: &NodeId| Client {
             node: *node,
             role: ClientRole::Any,
@@ -85,6 +92,7 @@ impl Load {
             has_failed: false,
         };
         Self {
+            declarations,
             operations,
             clients: nodes.iter().map(client).collect(),
             gap_us,
@@ -198,8 +206,11 @@ impl Load {
                 && client.began_us.is_none()
         })?;
         self.clients[thread].role = ClientRole::Read;
-        self.draw(context, |_, it| it.thread == thread && it.call.is_read())
-            .map(Next::Operation)
+        let declarations = self.declarations;
+        self.draw(context, |_, it| {
+            it.thread == thread && declarations.is_read(&it.call)
+        })
+        .map(Next::Operation)
     }
 
     /// Returns a read that waits for the node of a free client. Like all operations, it begins at a timer.
@@ -219,18 +230,20 @@ impl Load {
     }
 
     fn paced_operation(&mut self, context: &mut Context, in_flight: usize) -> Option<Invocation> {
-        let has_reads = self.reads > 0;
+        let (declarations, has_reads) = (self.declarations, self.reads > 0);
         let is_allowed = move |role: ClientRole, invocation: &Invocation| match role {
             ClientRole::Any => true,
-            ClientRole::Read => !has_reads || invocation.call.is_read(),
-            ClientRole::Update => !invocation.call.is_read(),
+            ClientRole::Read => !has_reads || declarations.is_read(&invocation.call),
+            ClientRole::Update => !declarations.is_read(&invocation.call),
             ClientRole::ReadAt(_) | ClientRole::Rest => false,
         };
 
         if context.draw.chance(self.updates_ppm) {
             // Concurrent compare-and-sets mostly fail.
             let update = self.draw(context, |role, it| {
-                is_allowed(role, it) && !it.call.is_read() && it.call.function != "cas"
+                is_allowed(role, it)
+                    && !declarations.is_read(&it.call)
+                    && declarations.of(it.call.function).effect != Effect::CompareAndSet
             });
             // Otherwise the workload has no update to offer, and waiting would not change that.
             if update.is_some() || in_flight > 0 {
@@ -265,6 +278,7 @@ impl Load {
 
     fn enlarge(&mut self, call: &mut Call, now_us: u64) {
         if let Some(index) = self.large_values.iter().position(|it| it.0 <= now_us)
+            && self.declarations.large_write == Some(call.function)
             && large_values::enlarge(call, self.large_values[index].1)
         {
             self.large_values.swap_remove(index);
@@ -290,16 +304,17 @@ impl Load {
 
         self.failures = 0;
         client.served_us = began_us;
-        if event.invocation.call.is_read() {
+        let call = &event.invocation.call;
+        if self.declarations.is_read(call) {
             self.reads += 1;
-            self.read_back.note_read(&event.invocation.call);
+            self.read_back
+                .note_read(self.declarations.of(call.function), call);
         } else {
             client.updated_us = began_us;
             self.updates += 1;
             let nodes = self.clients.iter().map(|it| it.node).collect();
             let mut draw = context.draw.fork(self.updates);
-            self.read_back
-                .note_update(&event.invocation.call.key, nodes, &mut draw);
+            self.read_back.note_update(&call.key, nodes, &mut draw);
         }
     }
 }

@@ -34,6 +34,7 @@ use self::roles::Roles;
 use self::silence::Silence;
 use self::warm_up::WarmUp;
 use crate::plan::ablation::Technique;
+use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::{Depth, SEEDS_PER_BLOCK};
 use crate::plan::nemesis::{
@@ -118,6 +119,7 @@ pub struct WarmOptions {
     /// The node of each client.
     pub clients: Vec<NodeId>,
     pub depth: Depth,
+    pub declarations: Declarations,
     /// The number of operations after which the workload ends.
     pub operations_max: usize,
     /// The time that the cluster took to start.
@@ -171,7 +173,12 @@ impl Generator for SharedLoad {
 impl WarmRun {
     /// Prepares a run of these operations, which must have no pace and no time limit of their own.
     pub fn new(options: WarmOptions, operations: Box<dyn Generator>) -> Self {
-        let load = Load::new(operations, &options.clients, options.faults.operation_us);
+        let load = Load::new(
+            operations,
+            options.declarations,
+            &options.clients,
+            options.faults.operation_us,
+        );
         Self {
             load: SharedLoad(Arc::new(Mutex::new(load))),
             warm_up: WarmUp::new(options.clone()),

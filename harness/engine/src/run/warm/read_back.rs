@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use tribunal_core::draw::Draw;
 use tribunal_histories::{NodeId, NodeSet, Value};
 
+use crate::plan::declarations::{Effect, Operation};
 use crate::plan::generator::Call;
 
 /// The most reads that wait for one node.
@@ -24,8 +25,8 @@ pub(super) struct ReadBack {
 }
 
 impl ReadBack {
-    pub(super) fn note_read(&mut self, call: &Call) {
-        if call.function == "read" {
+    pub(super) fn note_read(&mut self, operation: Operation, call: &Call) {
+        if operation.effect == Effect::Read && !operation.is_local {
             self.reads.insert(call.key.clone(), call.clone());
         }
     }

@@ -42,6 +42,7 @@ fn warm_run(selection: &str, operations_max: usize) -> WarmRun {
         faults: AllowedFaults::timed(whole.collect(), 3, 1_500_000, 10_000_000),
         clients: (0..6).map(|it| NodeId(it % 3)).collect(),
         depth: DEPTH,
+        declarations: Declarations::built_in(Entry::find("append").unwrap()),
         operations_max,
         start_us: 0,
         keeps_rate: false,

@@ -392,7 +392,7 @@ impl Args {
                 explored: false,
                 isolation: isolation
                     .as_ref()
-                    .filter(|_| codec.name.starts_with("txn-"))
+                    .filter(|_| codec.has_isolation_levels())
                     .map(ToString::to_string),
             };
             let mut world = WorldSetup::new(config, codec, directory.to_owned());

@@ -12,6 +12,7 @@ use tribunal_audit::server::{
 };
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::plan::workload;
 use tribunal_engine::util::quantity::counted;
@@ -387,7 +388,9 @@ impl Args {
         };
 
         let uses_level = |name: &str| {
-            name.starts_with("txn-")
+            settings
+                .workload(name)
+                .is_ok_and(|it| ModelTraits::of(it.model).has_isolation_levels)
                 || self.isolation.is_none() && settings.has_open_isolation(name)
         };
         if self.load.level.is_some() && !names.iter().copied().any(uses_level) {
@@ -467,7 +470,7 @@ impl Args {
 
     /// Returns the isolation levels to check, if the flags choose any for a workload.
     fn levels(&self, workload: &workload::Entry) -> Option<RequiredLevels> {
-        if !workload.name.starts_with("txn-") {
+        if !ModelTraits::of(workload.model).has_isolation_levels {
             return None;
         }
         self.load

@@ -139,7 +139,7 @@ fn config_of(
     };
 
     let codec = WorkloadCodec::find(workload).map_err(Failure::usage)?;
-    let has_transactions = codec.name.starts_with("txn-");
+    let has_transactions = codec.has_isolation_levels();
     for (flag, applies) in [
         (
             "deep-states",
