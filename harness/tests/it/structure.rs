@@ -1,6 +1,7 @@
 //! Rules about the source of the workspace.
 
 mod modules;
+mod seeds;
 
 use std::fs;
 use std::path::Path;

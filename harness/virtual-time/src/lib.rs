@@ -53,6 +53,7 @@ mod memory;
 #[cfg(has_worlds)]
 mod supervisor;
 
+mod choices;
 mod confine;
 #[expect(missing_docs, reason = "fields are described with their types")]
 pub mod containers;

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::choices::sees_call_sites;
 use crate::hosts::{self, Host, Order};
 
 /// The file with the supervisor's reply to the last order that has one.
@@ -31,14 +32,8 @@ pub const PEER: u8 = 2;
 pub const CLIENT: u8 = 4;
 /// Syncs of a write that crosses the boundary of a sector. They belong to [`DISK`] too.
 pub const TEAR: u8 = 8;
-/// All other calls of a node that has several threads or processes, if the seed [sees them](sees_call_sites).
+/// All other calls of a node that has several threads or processes, if the world [sees them](crate::World::call_sites).
 pub const OTHER: u8 = 16;
-
-/// Returns whether the world of a seed has points for [`OTHER`] calls. Its threads then also stop when they read a file,
-/// seek or unmap memory, which makes it slower.
-pub fn sees_call_sites(seed: u64) -> bool {
-    seed % 2 == 1
-}
 
 /// A call that is about to change a disk. A `file` is any path that leads to it at the moment.
 #[derive(Clone, Copy, Debug)]

@@ -100,6 +100,7 @@ impl World {
             && (&self.files, &self.shown, &self.expected)
                 == (&other.files, &other.shown, &other.expected)
             && (self.first_watches, self.listens) == (other.first_watches, other.listens)
+            && self.sees_call_sites() == other.sees_call_sites()
             && self.journal == other.journal
             && self.gaps == other.gaps
             && self.checksums == other.checksums

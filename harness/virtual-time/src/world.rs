@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::choices;
 use crate::folder::note_file;
 use crate::nodes::OpenDisk;
 
@@ -54,6 +55,8 @@ pub struct World {
     pub(crate) environment: Vec<(OsString, OsString)>,
     pub(crate) directory: PathBuf,
     pub(crate) seed: u64,
+    /// `None` leaves it to the seed.
+    call_sites: Option<bool>,
     pub(crate) limit: Duration,
     pub(crate) patience: Duration,
     pub(crate) results: Option<PathBuf>,
@@ -85,6 +88,7 @@ impl World {
             environment: std::env::vars_os().collect(),
             directory: std::env::current_dir().unwrap_or_else(|_| "/".into()),
             seed: 0,
+            call_sites: None,
             limit: Duration::from_secs(24 * 3600),
             patience: Duration::from_secs(60),
             results: None,
@@ -137,6 +141,19 @@ impl World {
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = seed;
         self
+    }
+
+    /// Sets whether threads can be held at [any call](crate::nodes::OTHER). They then also stop when they read a file,
+    /// seek or unmap memory, which is slower. By default, that depends on the seed.
+    #[must_use]
+    pub fn call_sites(mut self, are_seen: bool) -> Self {
+        self.call_sites = Some(are_seen);
+        self
+    }
+
+    pub(crate) fn sees_call_sites(&self) -> bool {
+        self.call_sites
+            .unwrap_or_else(|| choices::sees_call_sites(self.seed))
     }
 
     /// Ends the world after this much virtual time.

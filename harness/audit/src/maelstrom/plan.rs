@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::obligation::{Need, Obligation};
 use tribunal_engine::plan::affinity::Affinity;
-use tribunal_engine::plan::lineage::Depth;
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::nemesis::{
     AllowedFaults, FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection,
     WITHOUT_COPIES,
@@ -138,7 +138,7 @@ impl Plan {
         let nodes = self.world.config.nodes;
         let families = self.selection().chosen(&capabilities(), seed).ok()?;
         // These programs seldom take snapshots, and many send all their data again and again.
-        let mut depth = Depth::of(seed);
+        let mut depth = SeedChoices::of(seed).warm_up_depth;
         depth.updates /= 10;
 
         Some(WarmOptions {

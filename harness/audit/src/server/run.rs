@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::plan::choices::unrestricted_seed;
 use tribunal_engine::plan::generator::{phases, seq, sleep};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::run::coverage::Coverage;
@@ -140,7 +141,7 @@ fn count_faults(cluster: &mut Cluster, effective: &Coverage) {
     });
 
     // A sequential seed has the limits of the next one, in which faults overlap.
-    if let Some(allowed) = cluster.plan.allowed_faults(cluster.seed | 1) {
+    if let Some(allowed) = cluster.plan.allowed_faults(unrestricted_seed(cluster.seed)) {
         cluster.steering.classify(&allowed, &faults);
         let can_extend = cluster.plan.search.shortens && cluster.plan.allows_warm_up();
         cluster.steering.feedback.faults.is_limited = !can_extend || allowed.longest_us < u64::MAX;

@@ -33,11 +33,11 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::ErrorLine;
 use tribunal_engine::plan::affinity::Affinity;
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::lineage::Lineage;
 use tribunal_engine::plan::nemesis::{Fault, Timers};
 use tribunal_engine::plan::script::Script;
-use tribunal_engine::run::warm::has_large_values;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::subject::{
     Artifacts, Attempt, Description, Observed, Repeat, Sampling, Scripted, Subject,
@@ -176,7 +176,7 @@ fn branches_of(lineage: &Lineage, script: Option<&Script>, value_bytes_max: u64)
 
     let branch = |(after_us, seed): (u64, u64)| Branch {
         after: earliest.max(origin + Duration::from_micros(after_us)),
-        seed: seed.is_multiple_of(4).then_some(seed),
+        seed: SeedChoices::of(seed).reseeds_world.then_some(seed),
         note: seed.to_string(),
     };
     first
@@ -284,7 +284,9 @@ impl<E: Subject> InVirtualTime<E> {
         let mut recipe = recipe.map_err(|error| error.to_string())?;
         let needs_limit = is_warm
             && extras.script.is_none()
-            && lineage.seed_after_warm_up().is_some_and(has_large_values);
+            && lineage
+                .seed_after_warm_up()
+                .is_some_and(|it| SeedChoices::of(it).has_large_values);
         let value_bytes_max = if needs_limit {
             self.value_bytes_max(stop)
         } else {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::util::log;
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
@@ -472,6 +473,7 @@ impl Recipe {
             .environment(environment)
             .directory(&self.directory)
             .seed(self.seed)
+            .call_sites(SeedChoices::of(self.seed).sees_call_sites)
             .limit(self.limit)
             .first_watches()
             .node_disks(open_disk)

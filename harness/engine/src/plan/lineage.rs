@@ -52,13 +52,6 @@ pub struct Depth {
     pub has_lag: bool,
 }
 
-impl Depth {
-    /// Returns the depth of the warm runs with this root.
-    pub fn of(root: u64) -> Self {
-        DEPTHS[(root / 2) as usize % DEPTHS.len()]
-    }
-}
-
 const ROOT_BITS: u32 = 23;
 const VARIATION_BITS: u32 = 5;
 const BRANCH_BITS: u32 = u8::BITS + VARIATION_BITS;

@@ -23,6 +23,7 @@ use tribunal_histories::SortedMap;
 
 use crate::judge::Outcomes;
 use crate::judge::evidence::Evidence;
+use crate::plan::choices::SecondRun;
 use crate::plan::stream::Stream;
 use crate::run::feedback::Feedback;
 use crate::search::divergence::Divergence;
@@ -340,13 +341,13 @@ fn attempt(
         Ok(run) => (Ok(run.outcomes), run.evidence, run.feedback),
         Err(message) => (Err(message), Evidence::default(), Feedback::default()),
     };
-    let round = round_of(subject, run.seed, twice_every);
+    let second = second_run(subject, run.seed, twice_every);
     let repeated = outcomes
         .as_ref()
         .ok()
-        .zip(round)
-        .and_then(|(first, round)| {
-            let other = other_runtime(subject, round);
+        .zip(second)
+        .and_then(|(first, second)| {
+            let other = other_runtime(subject, second);
             let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|second| {
                 let second = second.outcomes;
                 (second.digest, &second.violated) == (first.digest, &first.violated)
@@ -368,25 +369,21 @@ fn attempt(
     (ended, feedback)
 }
 
-/// Returns the number of a seed among those that run twice, if it is one of them.
-fn round_of(subject: &dyn Subject, seed: u64, twice_every: u64) -> Option<u64> {
-    let runs_twice =
-        twice_every > 0 && seed.is_multiple_of(twice_every) && subject.repeat().is_possible();
-    runs_twice.then(|| seed / twice_every)
+/// Returns where a seed runs a second time, if it does.
+fn second_run(subject: &dyn Subject, seed: u64, twice_every: u64) -> Option<SecondRun> {
+    SecondRun::of(seed, twice_every).filter(|_| subject.repeat().is_possible())
 }
 
-/// Returns the subject for a second run, if that uses the other runtime. Rounds alternate between the two.
-fn other_runtime(subject: &dyn Subject, round: u64) -> Option<Box<dyn Subject + '_>> {
-    round
-        .is_multiple_of(2)
+/// Returns the subject for a second run, if that uses the other runtime.
+fn other_runtime(subject: &dyn Subject, second: SecondRun) -> Option<Box<dyn Subject + '_>> {
+    (second == SecondRun::OtherRuntime)
         .then(|| subject.on_other_runtime())
         .flatten()
 }
 
 /// Runs a seed twice, as the sweep did, and finds the first difference.
 pub fn divergence(subject: &dyn Subject, seed: u64, twice_every: u64) -> Divergence {
-    let other =
-        round_of(subject, seed, twice_every).and_then(|round| other_runtime(subject, round));
+    let other = second_run(subject, seed, twice_every).and_then(|it| other_runtime(subject, it));
     Divergence::of(subject, other.as_deref().unwrap_or(subject), seed)
 }
 

@@ -7,6 +7,7 @@ use tribunal_engine::investigate::Investigator;
 use tribunal_engine::investigate::finding::Replay;
 use tribunal_engine::investigate::shrink::Budget;
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::plan::choices::SecondRun;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::coverage::Demands;
 use tribunal_engine::run::feedback::Feedback;
@@ -87,12 +88,10 @@ impl Experiment for Plan {
     }
 
     fn second(&self, seed: u64, every: u64) -> Option<DeterminismCheck<Self>> {
-        if every == 0 || !seed.is_multiple_of(every) {
-            return None;
-        }
+        let second = SecondRun::of(seed, every)?;
         let other = self
             .with_other_driver()
-            .filter(|_| (seed / every).is_multiple_of(2));
+            .filter(|_| second == SecondRun::OtherRuntime);
         Some(DeterminismCheck {
             on_other_runtime: other.is_some(),
             experiment: other.unwrap_or_else(|| self.clone()),

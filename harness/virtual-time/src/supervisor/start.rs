@@ -21,7 +21,6 @@ use crate::arch::{Registers, SECCOMP_ARCH, instructions, legacy};
 use crate::calls::table::{self, Row};
 use crate::length::LENGTH_ONLY;
 use crate::memory::{self, Ptr};
-use crate::nodes::sees_call_sites;
 
 /// Calls that need no answer. Threads stop at them only so that they can be held there.
 const HELD_AT: [i64; 4] = [
@@ -73,7 +72,7 @@ pub(super) fn start(command: &mut Command, world: &World) -> io::Result<i32> {
     if world.has_containers {
         system::allow_overriding_modes(command);
     }
-    let can_hold = world.first_watches && sees_call_sites(world.seed);
+    let can_hold = world.first_watches && world.sees_call_sites();
     start_stopping_at(command, if can_hold { &HELD_AT } else { &[] })
 }
 

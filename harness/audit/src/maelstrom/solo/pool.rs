@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::util::log;
 use tribunal_histories::fingerprint;
 use tribunal_report::progress::now;
@@ -174,10 +175,12 @@ impl Pool {
             .or_insert("4".to_owned());
         variables.insert(STATE_VARIABLE.to_owned(), "1".to_owned());
 
+        let seed = fingerprint(&(self.seed, node.index()));
         Ok(World::new(std::env::current_exe()?)
             .args([DRIVER])
             .environment(variables)
-            .seed(fingerprint(&(self.seed, node.index())))
+            .seed(seed)
+            .call_sites(SeedChoices::of(seed).sees_call_sites)
             .patience(PATIENCE)
             .first_watches()
             .file(JOB_FILE, serde_json::to_vec(&job)?))

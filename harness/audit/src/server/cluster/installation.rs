@@ -42,7 +42,7 @@ impl Cluster {
         let repeated = self.plan.repeated.as_ref().map(|it| it.starts_synced);
         let is_wanted = scripted
             .or(repeated)
-            .unwrap_or(!self.plan.profile(seed).tests_installation);
+            .unwrap_or(!self.plan.profile(seed).choices.tests_installation);
         if !is_wanted && self.plan.can_test_installation() {
             return;
         }

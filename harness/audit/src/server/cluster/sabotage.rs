@@ -59,7 +59,7 @@ impl Cluster {
         self.has_begun && self.plan.trial == Some(Trial::Planted(control))
     }
 
-    /// Does what is due before an operation. Odd seeds crash halfway, for workloads without final reads.
+    /// Does what is due before an operation. Some seeds crash halfway, for workloads without final reads.
     pub(super) fn sabotage_nodes(&mut self) {
         if self.plan.trial.is_none() || !self.has_begun {
             return;
@@ -83,7 +83,7 @@ impl Cluster {
                 self.order_disk(node, &DiskOrder::IgnoreSyncs);
             }
         }
-        if self.seed % 2 == 1 && quarters >= 2 {
+        if self.profile.choices.sabotages_early && quarters >= 2 {
             self.crash_all();
         }
     }

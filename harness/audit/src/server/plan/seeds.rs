@@ -4,6 +4,7 @@
 //! another. In the others, short faults overlap, system calls trigger some of them, and threads are pre-empted.
 
 pub use tribunal_engine::plan::ablation::Technique;
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::nemesis::{
     AllowedFaults, Capability, Family, Selection, Topology, log_uniform,
 };
@@ -11,16 +12,10 @@ use tribunal_engine::plan::stream::Stream;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::warm;
 use tribunal_histories::NodeSet;
-use tribunal_virtual_time::nodes::{Timing, sees_call_sites};
+use tribunal_virtual_time::nodes::Timing;
 
 use super::Plan;
 use crate::Time;
-
-/// One in this many seeds is sequential.
-const SEQUENTIAL_EVERY: u64 = 8;
-
-/// The seeds 1, 4, 7 and so on test the installation. The period is odd, so that runs of every profile do.
-const INSTALLATION_EVERY: u64 = 3;
 
 /// The numbers of processors that nodes may see. With more than one, runtimes start more threads.
 const PROCESSORS: [u32; 6] = [1, 1, 1, 1, 2, 4];
@@ -28,10 +23,9 @@ const PROCESSORS: [u32; 6] = [1, 1, 1, 1, 2, 4];
 /// The choices that a seed makes before its run begins.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RunProfile {
+    pub(crate) choices: SeedChoices,
     pub(crate) has_overlap: bool,
     can_race: bool,
-    /// True if the files of the first start stay unsynced.
-    pub(crate) tests_installation: bool,
     pub(crate) time_limit_us: u64,
     pub(crate) processors: u32,
     pub(crate) timing: Timing,
@@ -59,23 +53,24 @@ fn needs_recovery(family: &Family) -> bool {
 impl Plan {
     /// Draws the settings of a seed.
     pub(crate) fn profile(&self, seed: u64) -> RunProfile {
-        let varies = self.time == Time::Virtual && !seed.is_multiple_of(SEQUENTIAL_EVERY);
+        let choices = SeedChoices::of(seed);
+        let varies = self.time == Time::Virtual && !choices.is_sequential;
         let has_overlap = varies && self.allows_overlap();
         let is_short = has_overlap && self.search.shortens && self.search.uses(Technique::Overlap);
         let processors = *Stream::PROCESSORS.of(seed).pick(&PROCESSORS);
 
         // Warm runs extend themselves.
         let timers = self.settings.tables.faults.timers();
-        let extension_us = if is_short && timers.is_reserved(seed) && !self.allows_warm_up() {
+        let extension_us = if is_short && timers.is_reserved(choices) && !self.allows_warm_up() {
             timers.stated_wait_us()
         } else {
             0
         };
 
         RunProfile {
+            choices,
             has_overlap,
-            can_race: has_overlap && sees_call_sites(seed),
-            tests_installation: seed % INSTALLATION_EVERY == 1,
+            can_race: has_overlap && choices.sees_call_sites,
             time_limit_us: (self.options.time_limit_us >> u32::from(is_short)) + extension_us,
             processors: if varies { processors } else { 1 },
             timing: self.timing(seed, varies),

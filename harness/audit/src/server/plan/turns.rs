@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use tribunal_engine::plan::choices::Turn;
 use tribunal_engine::plan::generator::{
     Call, Context, Generator, Next, Update, deferred, once, phases, reserve, seq, sleep,
 };
@@ -68,7 +69,7 @@ impl Choice {
 }
 
 impl Turns {
-    fn new(plan: &Plan, template: &Template, seed: u64) -> Self {
+    fn new(plan: &Plan, template: &Template, turn: Turn, seed: u64) -> Self {
         let settings = &plan.settings;
         let choice = |command: &TestCommand| {
             let nodes = command.places.iter().flat_map(|(group, _)| match group {
@@ -93,8 +94,8 @@ impl Turns {
         };
 
         // Consecutive seeds of a template take turns, so that a few runs try every command.
-        let turn = turn(seed) / settings.templates.0.len();
-        let in_turn = |list: &[usize]| list.get(turn % list.len().max(1)).copied();
+        let turn = turn.within(settings.templates.0.len());
+        let in_turn = |list: &[usize]| turn.pick(list).copied();
         let mut draw = Stream::TEST_COMMANDS.of(seed);
         let (singletons, drivers) = (
             with(&[Role::Singleton]),
@@ -137,11 +138,6 @@ impl Turns {
             seq(last.map(|index| once(turns.all[index].call(&mut context.draw.fork(0)))))
         })
     }
-}
-
-/// Returns the number of a seed's turn. Every eighth seed is patient, and each choice gets its share of those.
-fn turn(seed: u64) -> usize {
-    (seed.wrapping_add(seed / 24) % (1 << 31)) as usize
 }
 
 /// Draws the commands that run while there are faults.
@@ -229,9 +225,11 @@ impl Plan {
     }
 
     pub(crate) fn turns(&self, seed: u64) -> Turns {
-        let templates = &self.settings.templates.0;
-        let template = templates.values().nth(turn(seed) % templates.len().max(1));
-        template.map_or_else(Turns::default, |template| Turns::new(self, template, seed))
+        let turn = self.profile(seed).choices.test_commands;
+        let template = turn.pick(self.settings.templates.0.values());
+        template.map_or_else(Turns::default, |template| {
+            Turns::new(self, template, turn, seed)
+        })
     }
 
     /// Adds the test commands of a seed to the operations of its clients.

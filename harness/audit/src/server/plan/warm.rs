@@ -41,7 +41,7 @@ impl Plan {
             return None;
         }
 
-        let mut depth = Depth::of(seed);
+        let mut depth = self.profile(seed).choices.warm_up_depth;
         if !self.search.uses(Technique::Depth) {
             depth = Depth::default();
         } else if self.settings.has_containers() {

@@ -36,7 +36,7 @@ use self::warm_up::WarmUp;
 use crate::plan::ablation::Technique;
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
-use crate::plan::lineage::{Depth, SEEDS_PER_BLOCK};
+use crate::plan::lineage::Depth;
 use crate::plan::nemesis::{
     AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, Timers, log_uniform,
 };
@@ -59,10 +59,6 @@ const SPEED_UP_MAX: u64 = 6;
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
 
-/// One in this many warm runs writes large values. The first has a calm profile, so that they are acknowledged.
-const LARGE_VALUES_EVERY: u64 = 5;
-const FIRST_LARGE_VALUES: u64 = 3;
-
 /// The waits of nodes that the extensions of a run may cost, which take a second or two of CPU time. Every second such
 /// run may have twice as many, every fourth four times as many, and so on.
 const EXTENSION_WAITS: u64 = 12_000;
@@ -73,12 +69,6 @@ const AUDIT_WAITS_PER_S: u64 = 50;
 /// The choices for the number of calls between two pre-emptions of a thread. 0 means never.
 const PREEMPTION_INTERVALS: [u64; 4] = [0, RACE_PREEMPTION_INTERVAL, 64, 256];
 const RACE_PREEMPTION_INTERVAL: u64 = 16;
-
-/// Returns whether the run with this seed after a warm-up writes large values. The first runs of a search do not, so
-/// they need not wait for the trial of their size.
-pub fn has_large_values(seed: u64) -> bool {
-    seed % SEEDS_PER_BLOCK % LARGE_VALUES_EVERY == FIRST_LARGE_VALUES
-}
 
 /// Draws the number of calls between two pre-emptions of a thread.
 pub fn preemption_every(timing_seed: u64) -> u64 {

@@ -45,9 +45,7 @@ use crate::calls::{Call, errno};
 use crate::draw::{Domain, KeyedRng};
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Schedule, Time};
-use crate::nodes::{
-    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Timing, encode, sees_call_sites,
-};
+use crate::nodes::{Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Timing, encode};
 use crate::supervisor::log::log;
 
 const MICROSECOND: Time = 1000;
@@ -126,7 +124,7 @@ impl Nodes {
             open_disk: world.open_disk,
             begun: None,
             timing: preemption::timing_without_nodes(world),
-            sees_call_sites: sees_call_sites(world.seed),
+            sees_call_sites: world.sees_call_sites(),
             draws: KeyedRng::new(world.seed, Domain::Nodes),
             held: Vec::new(),
             pending_hits: Vec::new(),

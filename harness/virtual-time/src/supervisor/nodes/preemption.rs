@@ -15,6 +15,7 @@ use crate::abi::signal_bit;
 use crate::arch::debug_registers::{self, SLOTS};
 use crate::arch::{Registers, decode};
 use crate::calls::Call;
+use crate::choices::preempts_all_threads;
 use crate::hosts::Host;
 use crate::memory;
 use crate::nodes::Timing;
@@ -42,9 +43,9 @@ struct Armed {
     addresses: [u64; SLOTS],
 }
 
-/// Returns the timing before any is ordered. If no program watches, every fourth seed pre-empts all threads.
+/// Returns the timing before any is ordered. If no program watches, some seeds pre-empt all threads.
 pub(super) fn timing_without_nodes(world: &World) -> Timing {
-    let preempts = !world.first_watches && world.seed % 4 == 2;
+    let preempts = !world.first_watches && preempts_all_threads(world.seed);
     Timing {
         preemption_every: if preempts { 16 } else { 0 },
         preemption_us: 1000,

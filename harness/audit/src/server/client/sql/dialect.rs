@@ -4,6 +4,7 @@
 //! Within a seed, the choice depends on the operation alone, so shrinking does not change the statements that remain.
 
 use serde_json::Value as Json;
+use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::stream::Stream;
 
 use super::errors::SqlError;
@@ -97,7 +98,7 @@ fn literal(value: &Json, is_text: bool) -> String {
     }
 }
 
-/// Returns the index of one of `count` forms. Every third seed keeps to one form of each statement.
+/// Returns the index of one of `count` forms. Some seeds keep to one form of each statement.
 fn choose(seed: u64, name: &str, count: usize, salt: u64) -> usize {
     if count == 1 {
         return 0;
@@ -105,7 +106,8 @@ fn choose(seed: u64, name: &str, count: usize, salt: u64) -> usize {
     let draw = Stream::STATEMENTS
         .of(seed)
         .fork(crc32fast::hash(name.as_bytes()).into());
-    draw.fork(if seed % 3 == 2 { 0 } else { salt }).index(count)
+    let is_fixed = SeedChoices::of(seed).has_fixed_statements;
+    draw.fork(if is_fixed { 0 } else { salt }).index(count)
 }
 
 #[cfg(test)]

@@ -9,8 +9,9 @@ use tribunal_core::draw::Draw;
 
 use super::allowed::AllowedFaults;
 use super::cases::Length;
-use super::timers::{RESERVED_EVERY, above};
+use super::timers::above;
 use crate::plan::ablation::Technique;
+use crate::plan::choices::SeedChoices;
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 
 /// Timeouts that are tried although they were not seen. An event loop tells the kernel only its nearest one.
@@ -62,12 +63,11 @@ impl Lengths {
         let hold_max_us = hold_max_us.min(allowed.noticeable_us);
 
         let stated = &allowed.timers.stated_us;
-        let turn = (seed / RESERVED_EVERY) as usize % stated.len().max(1);
         Self {
             scale_us,
             hold_max_us,
             hold_every_us: hold_max_us / rng.pick(&overlaps),
-            stated_us: stated.get(turn).copied(),
+            stated_us: SeedChoices::of(seed).stated_timer.pick(stated).copied(),
             extensions: Vec::new(),
         }
     }

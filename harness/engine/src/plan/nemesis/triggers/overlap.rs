@@ -25,6 +25,7 @@ use super::outage::Postponement;
 use super::outage_limit::OutageLimit;
 use super::profiles::{AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM};
 use crate::plan::ablation::Technique;
+use crate::plan::choices::SeedChoices;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
 use crate::plan::nemesis::fault::{Fault, PacketRates};
@@ -33,9 +34,6 @@ use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::stream::Stream;
 use crate::util::log::NEMESIS;
-
-/// The bit of a branch's seed that makes it draw new lanes.
-const NEW_LANES_BIT: u64 = 1 << 8;
 
 #[derive(Clone, Debug)]
 pub(crate) struct OverlappingLanes {
@@ -240,7 +238,7 @@ impl OverlappingLanes {
 
     /// Continues under another seed. Half of the branches keep the lanes.
     pub(crate) fn branch(&mut self, seed: u64, now_us: u64) {
-        if seed & NEW_LANES_BIT == 0 {
+        if !SeedChoices::of(seed).redraws_lanes {
             self.run.rng = Stream::OVERLAP_ROUNDS.of(seed);
             for (number, lane) in (0..).zip(&mut self.lanes) {
                 lane.branch(Stream::CASES.of(seed).fork(number), now_us);

@@ -8,14 +8,15 @@ use super::allowed::{AllowedFaults, Topology};
 use super::cases::{Cases, Length, Mix, Role, Start};
 use super::fault_types::Kind;
 use crate::plan::ablation::Technique;
-use crate::plan::lineage::SEEDS_PER_BLOCK;
+use crate::plan::choices::{SeedChoices, earlier_in_block};
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::stream::Stream;
 
 const ALWAYS: u32 = 1_000_000;
 
 impl Topology {
-    /// Returns the profiles that consecutive runs have in turn. Only odd seeds can race without a warm-up.
+    /// Returns the profiles that consecutive runs have in turn. Without a warm-up, a race needs
+    /// [`SeedChoices::sees_call_sites`].
     fn profiles(self) -> &'static [&'static FaultProfile] {
         match self {
             Self::Single => &[
@@ -55,12 +56,16 @@ impl AllowedFaults {
     }
 
     fn wanted_profile(&self, seed: u64) -> &'static FaultProfile {
-        if self.timers.is_reserved(seed) {
+        let choices = SeedChoices::of(seed);
+        if self.timers.is_reserved(choices) {
             return &TIMERS;
         }
 
         let profiles = self.topology.profiles();
-        profiles[(seed % profiles.len() as u64) as usize]
+        choices
+            .fault_profile
+            .pick(profiles)
+            .expect("every topology has profiles")
     }
 
     fn allows(&self, profile: &FaultProfile) -> bool {
@@ -74,8 +79,7 @@ impl AllowedFaults {
     /// Counts the seeds shortly before this one that have the same profile.
     pub(crate) fn turn(&self, seed: u64) -> usize {
         let name = self.wanted_profile(seed).name;
-        let earlier = seed - seed % SEEDS_PER_BLOCK..seed;
-        earlier
+        earlier_in_block(seed)
             .filter(|it| self.wanted_profile(*it).name == name)
             .count()
     }

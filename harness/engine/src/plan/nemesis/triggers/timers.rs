@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::plan::choices::SeedChoices;
+
 /// The timers of a system's programs, in microseconds.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
@@ -23,13 +25,10 @@ impl Timers {
     }
 
     /// Returns whether a seed is reserved for a stated timer.
-    pub fn is_reserved(&self, seed: u64) -> bool {
-        !self.stated_us.is_empty() && seed % RESERVED_EVERY == 1
+    pub fn is_reserved(&self, choices: SeedChoices) -> bool {
+        !self.stated_us.is_empty() && choices.outlasts_timer
     }
 }
-
-/// One in this many seeds is reserved for a stated timer.
-pub(super) const RESERVED_EVERY: u64 = 4;
 
 /// Returns the durations that outlast a timer by a little.
 pub(super) fn above(timer_us: u64) -> Range<u64> {
