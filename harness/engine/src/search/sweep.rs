@@ -341,13 +341,13 @@ fn attempt(
         Ok(run) => (Ok(run.outcomes), run.evidence, run.feedback),
         Err(message) => (Err(message), Evidence::default(), Feedback::default()),
     };
-    let second = second_run(subject, run.seed, twice_every);
+    let runtime = second_run(subject, run.seed, twice_every);
     let repeated = outcomes
         .as_ref()
         .ok()
-        .zip(second)
-        .and_then(|(first, second)| {
-            let other = other_runtime(subject, second);
+        .zip(runtime)
+        .and_then(|(first, runtime)| {
+            let other = other_runtime(subject, runtime);
             let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|second| {
                 let second = second.outcomes;
                 (second.digest, &second.violated) == (first.digest, &first.violated)
