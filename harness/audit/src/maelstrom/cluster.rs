@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_engine::judge::evidence::{Effect, Evidence};
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Invocation;
 use tribunal_engine::plan::nemesis::{
     Fault, Grudge, Nemesis, NemesisContext, PacketRates, Progress,
@@ -262,6 +263,10 @@ impl Cluster {
 }
 
 impl SystemUnderTest for Cluster {
+    fn declarations(&self) -> Declarations {
+        self.world.setup.codec.declarations()
+    }
+
     fn nodes(&self) -> usize {
         self.world.members().count
     }

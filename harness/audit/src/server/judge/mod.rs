@@ -141,7 +141,7 @@ fn prepare(plan: &Plan, run: &mut EndedRun) {
     }
     if plan.declarations().any(|it| it.is_local) {
         let before_final_reads = run.healed_after.unwrap_or(run.events.len());
-        redelivery::excuse(&mut run.events[..before_final_reads]);
+        redelivery::excuse(&mut run.events[..before_final_reads], plan.declarations());
     }
 }
 

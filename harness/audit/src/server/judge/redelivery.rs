@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_histories::{EventRecord, Kind, Process, Value};
 
 /// Fails the reads that only repeat a prefix after a restart. `events` end before the final reads.
-pub(super) fn excuse(events: &mut [EventRecord]) {
+pub(super) fn excuse(events: &mut [EventRecord], declarations: Declarations) {
     // For each client, its longest read, and whether a node has restarted since.
     let mut longest: BTreeMap<Process, (Value, bool)> = BTreeMap::new();
     for event in events {
@@ -17,7 +18,7 @@ pub(super) fn excuse(events: &mut [EventRecord]) {
                 .values_mut()
                 .for_each(|(_, has_restarted)| *has_restarted = true);
         }
-        if event.kind != Kind::Ok || &*event.function != "local-read" {
+        if event.kind != Kind::Ok || !declarations.of(&event.function).is_local {
             continue;
         }
 
@@ -51,7 +52,7 @@ mod tests {
             let fault =
                 EventRecord::new(Process::Nemesis, Kind::Info, fault, Value::Nil, Value::Nil);
             let mut events = [read(&[1, 2]), fault, read(&[message])];
-            excuse(&mut events);
+            excuse(&mut events, Declarations::default());
             events[2].kind
         };
 

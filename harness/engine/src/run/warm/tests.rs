@@ -146,7 +146,7 @@ fn a_race_reads_updates_back_at_once() {
             };
 
             clients.complete(now_us, it.thread, Kind::Ok, &Value::Nil);
-            if !it.call.is_read() {
+            if !Declarations::default().is_read(&it.call) {
                 last_update = Some((it.call.key, now_us));
             } else if let Some((key, at_us)) = &last_update {
                 count += usize::from(*key == it.call.key && now_us <= at_us + 20);
