@@ -4,6 +4,6 @@ pub(crate) mod aliases;
 pub mod experiment;
 pub mod finding;
 pub(crate) mod gaps;
-mod nemesis;
+pub mod nemesis;
 pub mod sweep;
 pub mod table;

@@ -22,4 +22,4 @@ pub use tribunal_histories::stored;
 
 // Released paths.
 #[doc(hidden)]
-pub use self::{plan::nemesis, run::system};
+pub use self::{compat::nemesis, run::system};

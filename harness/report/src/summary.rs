@@ -142,7 +142,7 @@ impl<'a> Report<'a> {
         let totals = &conclusion.totals;
         let partitions = totals
             .faults
-            .get(Fault::Partition(Grudge::default()).kind());
+            .get(Fault::Partition(Grudge::default()).name());
         report.add_effects(&conclusion.decision, &totals.evidence, partitions.is_some());
         report.statistics.extend(statistics::of(conclusion));
         report.add_hints(&conclusion.totals.evidence.error_lines);

@@ -6,9 +6,9 @@ pub(crate) mod conclusion;
 mod html;
 mod plan;
 
-pub use tribunal_engine::compat::sweep;
+pub use tribunal_engine::compat::{nemesis, sweep};
 pub use tribunal_engine::judge::outcomes as judge;
-pub use tribunal_engine::plan::{generator, nemesis, workload};
+pub use tribunal_engine::plan::{generator, workload};
 pub use tribunal_engine::run::{coverage, orchestrator};
 pub use tribunal_engine::search::{guide, totals};
 pub use tribunal_engine::util::{deadline, quantity, spelling};

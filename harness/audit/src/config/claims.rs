@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
 use tribunal_engine::plan::nemesis::{
-    Capability, FAMILIES, Family, Selection, add_corruption_family, add_disk_family,
+    Capability, FAMILIES, Family, Selection, enable_family, families_on_request,
 };
 use tribunal_engine::util::spelling;
 
@@ -35,67 +34,31 @@ pub fn needs_disks(claimed: &BTreeSet<Capability>) -> bool {
     claimed.contains(&Capability::Disk) || claimed.contains(&Capability::Space)
 }
 
-/// The next sync of a file fails with `EIO`.
-pub(crate) const SYNC_ERROR: &str = "sync-error";
-
-/// A file of a node is damaged.
-pub(crate) const CORRUPTION: &str = "corruption";
-
-/// A variant of [`CORRUPTION`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum CorruptionKind {
-    Sector,
-    BitFlip,
-    Truncate,
-}
-
-impl CorruptionKind {
-    const ALL: [Self; 3] = [Self::Sector, Self::BitFlip, Self::Truncate];
-
-    /// Returns its name in `--faults`.
-    fn name(self) -> &'static str {
-        match self {
-            Self::Sector => "corruption:sector",
-            Self::BitFlip => "corruption:bit-flip",
-            Self::Truncate => "corruption:truncate",
-        }
-    }
-
-    /// Returns the name of its faults in histories and scripts. Stored ones call an inverted sector just `corruption`.
-    fn fault(self) -> &'static str {
-        if self == Self::Sector {
-            CORRUPTION
-        } else {
-            self.name()
-        }
-    }
-
-    pub(crate) fn of_fault(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.fault() == name)
-    }
-}
-
-/// Returns `corruption` for its variants, and any other name as it is.
+/// Returns the name under which a fault is claimed: `corruption` for `corruption:sector`.
 pub(crate) fn claimed_name(name: &str) -> &str {
-    match name.split_once(':') {
-        Some((CORRUPTION, _)) => CORRUPTION,
-        _ => name,
-    }
+    let family = name.split_once(':').map(|it| it.0);
+    family
+        .filter(|family| families_on_request().any(|it| it.name == *family))
+        .unwrap_or(name)
 }
 
-/// The faults that only audits have. They exist once a file claims to survive them, or the user names them.
-pub(crate) const DISK_ERRORS: [&str; 2] = [CORRUPTION, SYNC_ERROR];
+/// Lists the faults of servers that exist once a file claims to survive them, or the user names them.
+pub(crate) fn names_on_request() -> BTreeSet<&'static str> {
+    families_on_request()
+        .map(|it| claimed_name(it.name))
+        .collect()
+}
 
 /// Returns the optional fault with this name. The error lists all of them.
 pub(crate) fn optional_fault(name: &str) -> Result<&'static Family, String> {
-    if let Some(family) = register_disk_error(name)? {
+    if let Some(family) = register_on_request(name)? {
         return Ok(family);
     }
 
     let is_optional = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
     let families = || FAMILIES.iter().filter(is_optional);
     families().find(|it| it.name == name).ok_or_else(|| {
-        let names = families().map(|it| it.name).chain(DISK_ERRORS);
+        let names = families().map(|it| it.name).chain(names_on_request());
         spelling::unknown("optional fault ", name, names)
     })
 }
@@ -117,36 +80,30 @@ pub fn parse_faults(text: &str) -> Result<(Selection, Vec<&'static Family>), Str
     Ok((selection, added.collect::<Result<_, _>>()?))
 }
 
-/// Makes a disk error known, unless a fault has its name already. Returns `None` for the names of other faults.
-fn register_disk_error(name: &str) -> Result<Option<&'static Family>, String> {
-    if !DISK_ERRORS.contains(&claimed_name(name)) {
+/// Enables a fault that exists only on request, unless a fault has its name already. Returns `None` for other names.
+fn register_on_request(name: &str) -> Result<Option<&'static Family>, String> {
+    let base = claimed_name(name);
+    if !names_on_request().contains(base) {
         return Ok(None);
     }
     if let Ok(Selection::Families(known)) = name.parse() {
         return Ok(Some(known[0]));
     }
-    if name == SYNC_ERROR {
-        return Ok(Some(add_disk_family(name, &["one", "all"])));
-    }
 
-    let kinds = CorruptionKind::ALL
-        .into_iter()
-        .filter(|it| name == CORRUPTION || name == it.name());
-    let faults = Vec::from_iter(kinds.map(CorruptionKind::fault));
-    if faults.is_empty() {
-        return Err(spelling::unknown(
-            "fault ",
-            name,
-            CorruptionKind::ALL.into_iter().map(CorruptionKind::name),
-        ));
-    }
-    Ok(Some(add_corruption_family(name, faults)))
+    let Some(family) = families_on_request().find(|it| it.name == name) else {
+        let names = families_on_request()
+            .map(|it| it.name)
+            .filter(|it| claimed_name(it) == base);
+        return Err(spelling::unknown("fault ", name, names));
+    };
+    enable_family(family);
+    Ok(Some(family))
 }
 
-/// Makes the disk errors among the names in `--faults` known, unless the file has faults of its own with their names.
+/// Enables the faults in `--faults` that exist only on request.
 pub(crate) fn register_named(names: &str) -> Result<(), String> {
     for name in names.split(',') {
-        register_disk_error(name.trim())?;
+        register_on_request(name.trim())?;
     }
     Ok(())
 }

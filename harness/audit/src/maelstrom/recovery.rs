@@ -37,14 +37,14 @@ fn after_restarts(
     may_be_refused: bool,
     affinity: Affinity,
 ) -> (u64, u64) {
-    let mut restarts = log.faults().iter().filter_map(|(_, fault)| match fault {
+    let mut restarts = log.injected().iter().filter_map(|(_, fault)| match fault {
         Fault::Restart { nodes } => Some(nodes),
         _ => None,
     });
     let restart = Fault::Restart {
         nodes: BTreeSet::new(),
     }
-    .kind();
+    .name();
 
     let (mut accepted, mut refused, mut restarted) =
         (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());

@@ -60,8 +60,8 @@ impl Conditions {
 
     /// Returns how many faults had no effect, by kind.
     pub(crate) fn idle(&self) -> [(&'static str, u64); 2] {
-        let cut = Fault::Partition(Grudge::default()).kind();
-        let disturbance = Fault::Packet(PacketRates::default()).kind();
+        let cut = Fault::Partition(Grudge::default()).name();
+        let disturbance = Fault::Packet(PacketRates::default()).name();
         [(cut, self.cuts.idle()), (disturbance, self.rates.idle())]
     }
 }

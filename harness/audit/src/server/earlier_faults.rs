@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::plan::nemesis::{Fault, MEMBERSHIP, MemberChange, Selection};
+use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::stored::Version;
 use tribunal_histories::NodeId;
 
@@ -94,9 +94,9 @@ impl EarlierFaults {
     /// If a cluster of this many nodes cannot have them.
     pub fn selection(&self, count: usize) -> Result<Selection, String> {
         for (_, fault) in &self.faults {
-            if let Fault::Own { fault, .. } = fault {
-                register_named(fault.name)?;
-                let family = MemberChange::of(*fault).map_or(fault.name, |_| MEMBERSHIP);
+            if let Fault::Server { .. } = fault {
+                let family = fault.kind().family;
+                register_named(family)?;
                 if family.parse::<Selection>().is_err() {
                     return Err(format!(
                         "the subject file no longer defines the fault `{family}`"
@@ -112,7 +112,7 @@ impl EarlierFaults {
                 ));
             }
         }
-        Ok(Selection::of_faults(
+        Ok(Selection::for_faults(
             self.faults.iter().map(|(_, fault)| fault),
         ))
     }
@@ -121,14 +121,7 @@ impl EarlierFaults {
 fn nodes_of(fault: &Fault) -> Vec<NodeId> {
     match fault {
         Fault::Partition(grudge) => grudge.links().flat_map(<[_; 2]>::from).collect(),
-        Fault::Kill { nodes, .. }
-        | Fault::Pause { nodes }
-        | Fault::ClockRate { nodes, .. }
-        | Fault::ClockBump { nodes, .. }
-        | Fault::DiskSlow { nodes, .. }
-        | Fault::DiskFull { nodes }
-        | Fault::Own { nodes, .. } => nodes.iter().copied().collect(),
-        _ => Vec::new(),
+        _ => fault.nodes().into_iter().flatten().copied().collect(),
     }
 }
 

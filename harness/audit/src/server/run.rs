@@ -87,7 +87,7 @@ pub(super) fn make(
     let folder = plan.directory.join(seed.to_string());
     earlier_faults::keep(
         &folder,
-        cluster.run_log.faults(),
+        cluster.run_log.injected(),
         cluster.damages.starts_synced,
     );
     keep_script(
@@ -131,12 +131,12 @@ fn follow_script(plan: &Plan, options: Options) -> Options {
 /// Records which classes of faults a run has tried, and which stated timers it has outlasted. Only the kinds
 /// that were `effective` count.
 fn count_faults(cluster: &mut Cluster, effective: &Coverage) {
-    let mut faults = cluster.run_log.faults().to_vec();
+    let mut faults = cluster.run_log.injected().to_vec();
     faults.retain(|(_, it)| {
         it.is_end()
             || effective
                 .faults
-                .get(it.kind())
+                .get(it.name())
                 .is_some_and(|kind| kind.count > 0)
     });
 

@@ -4,9 +4,7 @@ use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::plan::affinity::Affinity;
-use tribunal_engine::plan::nemesis::{
-    Capability, DiskLoss, Fault, MemberChange, Selection, Target,
-};
+use tribunal_engine::plan::nemesis::{Fault, Selection, Target};
 use tribunal_engine::run::coverage::Demands;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::subject::{
@@ -99,26 +97,11 @@ impl Subject for Plan {
     }
 
     fn can_inject(&self, fault: &Fault) -> bool {
-        let needed = match fault {
-            Fault::Kill {
-                loss: DiskLoss::Nothing,
-                ..
-            } => None,
-            Fault::Kill {
-                loss: DiskLoss::Disk,
-                ..
-            } => Some(Capability::Wipe),
-            Fault::Kill { .. } | Fault::DiskSlow { .. } => Some(Capability::Disk),
-            Fault::DiskFull { .. } => Some(Capability::Space),
-            Fault::ClockBump { .. } | Fault::ClockRate { .. } => Some(Capability::Clock),
-            Fault::Own { fault, .. }
-                if MemberChange::of(*fault).is_some()
-                    && self.settings.tables.membership.is_none() =>
-            {
-                return false;
-            }
-            _ => None,
-        };
+        if fault.member_change().is_some() && self.settings.tables.membership.is_none() {
+            return false;
+        }
+
+        let needed = fault.kind().claim.filter(|_| !fault.is_end());
         self.describe().has_faults && needed.is_none_or(|it| self.claimed.contains(&it))
     }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::run::events::{TIMELINE_VERSION, Timeline};
 use tribunal_engine::util::command;
 use tribunal_engine::util::log;
-use tribunal_histories::{EventRecord, History, NodeId};
+use tribunal_histories::{EventRecord, History, NodeId, Value};
 use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::machine::Lack;
@@ -137,6 +137,8 @@ impl Likeness {
         let pairs = || one.records().zip(other.records());
         let untimed = |event| EventRecord {
             time_ns: None,
+            // Earlier releases recorded a fault only as a sentence.
+            extra: Value::Nil,
             ..event
         };
         let same = pairs().map(|(one, other)| untimed(one) == untimed(other));

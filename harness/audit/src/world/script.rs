@@ -197,7 +197,7 @@ pub(crate) fn add_scripted_faults(nemesis: &mut Nemesis, now_us: u64) {
     let mut left = left();
     left.catch_up(now_us);
     for round in left.rounds.drain(..) {
-        nemesis.add_round(round);
+        nemesis.schedule(round);
     }
 }
 
@@ -263,7 +263,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
     } else {
         0
     };
-    let kept = log.faults().len() - dropped;
+    let kept = log.injected().len() - dropped;
 
     Script {
         operations: log
@@ -272,7 +272,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
             .enumerate()
             .filter_map(invocation)
             .collect(),
-        faults: log.faults()[..kept].to_vec(),
+        faults: log.injected()[..kept].to_vec(),
         holds: log.holds().to_vec(),
         healed_us: log.healed_us(),
         ..Script::default()
@@ -315,7 +315,7 @@ pub(crate) fn as_scripted(time: Time, mut options: Options) -> Options {
 
     let (healed_us, workload_until_us) = (script.healed_us, script.workload_until_us);
     left().add(script);
-    options.nemesis = Nemesis::scripted([]);
+    options.nemesis = Nemesis::from_script([]);
     if let Some(until_us) = workload_until_us {
         if is_warm() {
             options.generator = options.generator.stagger(GAP_US);

@@ -21,7 +21,6 @@ pub use self::layout::Layout;
 use super::affinity::Affinity;
 use super::declarations::Declarations;
 use super::nemesis::Fault;
-pub(crate) use super::nemesis::targets_mut;
 
 /// The time between the end of all faults and an added final operation.
 const SETTLE_US: u64 = 3_000_000;

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeSet;
 
-use crate::plan::nemesis::{AllowedFaults, Fault, STOP, Selection, Shape, Topology, targets_mut};
+pub use crate::plan::nemesis::OutageKind;
+use crate::plan::nemesis::{AllowedFaults, Fault, Selection, Shape, Topology};
 
 /// A class of faults. A field that is `None` matches all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -27,26 +28,6 @@ pub enum Condition {
     Long,
     /// Begun during another outage.
     Overlapping,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OutageKind {
-    Crash,
-    Partition,
-    Pause,
-}
-
-impl OutageKind {
-    /// Returns the kind of outage that a family or a kind of fault causes.
-    fn of(name: &str) -> Option<Self> {
-        match name {
-            "kill" | "disk" | STOP => Some(Self::Crash),
-            "partition" => Some(Self::Partition),
-            "pause" => Some(Self::Pause),
-            _ => None,
-        }
-    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -102,7 +83,7 @@ impl FaultCoverage {
 
         let mut outage_ends_us = 0;
         for (index, (at_us, fault)) in faults.iter().enumerate() {
-            let Some(family) = Selection::of_faults([fault]).families().pop() else {
+            let Some(family) = Selection::for_faults([fault]).families().pop() else {
                 continue;
             };
             let duration_us = duration_us(&faults[index..]);
@@ -126,7 +107,7 @@ impl FaultCoverage {
                 self.tried
                     .extend(classes(family.name, Some(shape), &conditions));
             }
-            if OutageKind::of(fault.kind()).is_some() {
+            if outage_of(fault).is_some() {
                 outage_ends_us = outage_ends_us.max(at_us + duration_us);
             }
         }
@@ -134,12 +115,7 @@ impl FaultCoverage {
     }
 
     fn add_outages(&mut self, allowed: &AllowedFaults, faults: &[(u64, Fault)], has_leader: bool) {
-        let kinds = Vec::from_iter(
-            allowed
-                .shapes()
-                .into_iter()
-                .filter_map(|it| OutageKind::of(it.0)),
-        );
+        let kinds = allowed.outage_kinds();
         let mut add = |kind, nodes: NodeSet, duration_us| {
             for node in nodes.and(NodeSet::all(allowed.nodes)).iter() {
                 let node = (!has_leader || allowed.topology == Topology::Services)
@@ -156,9 +132,9 @@ impl FaultCoverage {
             add(*kind, NodeSet::all(allowed.nodes), 0);
         }
         for (index, (_, fault)) in faults.iter().enumerate() {
-            if let Some(kind) = OutageKind::of(fault.kind()).filter(|it| kinds.contains(it)) {
+            if let Some(kind) = outage_of(fault).filter(|it| kinds.contains(it)) {
                 let nodes = match fault {
-                    Fault::Own { nodes, .. } => nodes.clone(),
+                    Fault::Server { nodes, .. } => nodes.clone(),
                     _ => fault.absent(allowed.nodes, NodeSet::EMPTY),
                 };
                 for node in nodes.into_iter().map(NodeSet::of) {
@@ -212,6 +188,11 @@ impl FaultCoverage {
     }
 }
 
+/// Returns the outage that a fault begins.
+fn outage_of(fault: &Fault) -> Option<OutageKind> {
+    fault.kind().outage.filter(|_| !fault.is_end())
+}
+
 /// Returns the class of a shape, and one for each condition that holds.
 fn classes(
     family: &str,
@@ -228,7 +209,7 @@ fn classes(
 
 /// Returns the duration of the longest partition, crash or pause among a run's faults.
 pub fn longest_outage_us(faults: &[(u64, Fault)]) -> u64 {
-    let outages = (0..faults.len()).filter(|it| OutageKind::of(faults[*it].1.kind()).is_some());
+    let outages = (0..faults.len()).filter(|it| outage_of(&faults[*it].1).is_some());
     outages
         .map(|it| duration_us(&faults[it..]))
         .max()
@@ -241,7 +222,7 @@ fn duration_us(faults: &[(u64, Fault)]) -> u64 {
 }
 
 fn targets(fault: &Fault) -> Option<NodeSet> {
-    targets_mut(&mut fault.clone()).map(|it| it.iter().copied().collect())
+    fault.nodes().map(|it| it.iter().copied().collect())
 }
 
 /// Like [`duration_us`], for some of its nodes.

@@ -1,18 +1,8 @@
 //! Finds the faults in a history, each from its beginning to its end.
 
-use tribunal_histories::{History, Kind, Process, SortedSet};
+use tribunal_histories::{History, Kind, Process};
 
-use crate::plan::nemesis::{ENDS, is_end, is_ended_by};
-
-/// A clock that has jumped is not a lasting fault, so this is over at once.
-const MOMENTARY: &str = "clock bump";
-
-/// A new partition replaces the previous one.
-const PARTITION: &str = "partition";
-
-/// A kill ends a pause of its victims.
-const KILL: &str = "kill";
-const PAUSE: &str = "pause";
+use crate::plan::nemesis::{Fault, NodeNames};
 
 /// A fault, with the positions of the events that began and ended it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,65 +20,69 @@ pub struct FaultSpan {
 /// Returns the faults of a history, in the order in which they began.
 pub fn fault_spans(history: &History) -> Vec<FaultSpan> {
     let mut spans: Vec<FaultSpan> = Vec::new();
-    // Users' own faults are ended by kinds of events that only their histories have.
-    let recorded = history.functions().iter().map(|name| &**name);
-    let ends: Vec<&str> = ENDS.iter().map(|(_, end)| *end).chain(recorded).collect();
+    // The faults that have not ended, each with the index of its span.
+    let mut open: Vec<(usize, Fault)> = Vec::new();
+
     for (place, event) in history.events().iter().enumerate() {
         if event.process() != Process::Nemesis || event.kind != Kind::Info {
             continue;
         }
         let record = history.record(place);
+        let mut ended = Some(place);
+
+        // Nodes are only compared with each other, so any numbering will do.
+        if let Some(fault) = Fault::of_event(&record, NodeNames::FromZero) {
+            for index in close(&mut open, &fault) {
+                spans[index].ended = Some(place);
+            }
+            if fault.is_end() {
+                continue;
+            }
+            if lasts(&fault, history) {
+                open.push((spans.len(), fault));
+                ended = None;
+            }
+        }
+
         let kind = &*record.function;
-        let what = record.value.as_name().unwrap_or(kind);
-        if is_end(kind) {
-            end(&mut spans, kind, what, place);
-            continue;
-        }
-        if kind == PARTITION {
-            let is_open = |span: &&mut FaultSpan| span.kind == PARTITION && span.ended.is_none();
-            if let Some(replaced) = spans.iter_mut().rfind(is_open) {
-                replaced.ended = Some(place);
-            }
-        }
-
-        if kind == KILL {
-            let victims = targets(what);
-            let pauses = spans
-                .iter_mut()
-                .filter(|span| span.kind == PAUSE && span.ended.is_none());
-            for pause in
-                pauses.filter(|span| !victims.is_empty() && targets(&span.what).is_subset(&victims))
-            {
-                pause.ended = Some(place);
-            }
-        }
-
-        let lasts = kind != MOMENTARY && ends.iter().any(|end| is_ended_by(kind, end));
         spans.push(FaultSpan {
             began: place,
-            ended: (!lasts).then_some(place),
+            ended,
             kind: kind.to_owned(),
-            what: what.to_owned(),
+            what: record.value.as_name().unwrap_or(kind).to_owned(),
         });
     }
     spans
 }
 
-/// Returns the nodes of a fault: n1 and n2 for `kill n1 n2, losing the whole disk`.
-fn targets(what: &str) -> SortedSet<&str> {
-    let action = what.split_once(',').map_or(what, |(action, _)| action);
-    action.split(' ').skip(1).collect()
+/// Returns whether a fault lasts until a later event ends it.
+fn lasts(fault: &Fault, history: &History) -> bool {
+    match fault {
+        Fault::ClockBump { .. } => false,
+        // In the history of another tool, any name may occur.
+        Fault::Server { .. } => history
+            .functions()
+            .iter()
+            .any(|name| fault.kind().end == Some(name)),
+        _ => true,
+    }
 }
 
-/// Ends the faults that an event ends. `restart n1` ends that of n1 if n1 was killed, and otherwise all of that kind.
-fn end(spans: &mut [FaultSpan], kind: &str, what: &str, place: usize) {
-    let is_open = |span: &&mut FaultSpan| span.ended.is_none() && is_ended_by(&span.kind, kind);
-    let mut open: Vec<_> = spans.iter_mut().filter(is_open).collect();
-    let is_meant = |span: &&mut FaultSpan| targets(&span.what) == targets(what);
-    if open.iter().any(is_meant) {
-        open.retain(is_meant);
-    }
-    open.into_iter().for_each(|span| span.ended = Some(place));
+/// Removes the open faults that an event ends, and returns their spans. `restart n1` ends the kill of n1 if there is one,
+/// and otherwise all kills.
+fn close(open: &mut Vec<(usize, Fault)>, event: &Fault) -> Vec<usize> {
+    let is_exact = |fault: &Fault| event.ends(fault) && event.nodes() == fault.nodes();
+    let has_exact = open.iter().any(|it| is_exact(&it.1));
+
+    let closed = open.extract_if(.., |(_, fault)| match (event, &*fault) {
+        (Fault::Partition(_), Fault::Partition(_)) => true,
+        (Fault::Kill { nodes: killed, .. }, Fault::Pause { nodes }) => {
+            !killed.is_empty() && nodes.is_subset(killed)
+        }
+        _ if has_exact => is_exact(fault),
+        _ => event.ends(fault),
+    });
+    closed.map(|it| it.0).collect()
 }
 
 #[cfg(test)]

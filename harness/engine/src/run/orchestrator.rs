@@ -12,7 +12,7 @@ use tribunal_histories::{Kind, NodeId, SortedSet, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Generator, Interpreter, Invocation, Next};
-use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault};
+use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault, released};
 use crate::run::coverage::{Coverage, CoverageWatch};
 
 /// Decides what clients do and which faults happen in a run.
@@ -134,7 +134,13 @@ pub trait Orchestrated {
     ///
     /// # Errors
     /// If the system does not support such faults.
-    fn inject(&mut self, fault: Fault) -> Result<bool, Self::Error>;
+    fn inject(&mut self, fault: released::Fault) -> Result<bool, Self::Error>;
+
+    /// Like [`inject`](Self::inject), without the conversion to the released type.
+    #[doc(hidden)]
+    fn apply(&mut self, fault: Fault) -> Result<bool, Self::Error> {
+        self.inject(fault.into())
+    }
 
     /// Learns that all faults have ended. Operations that begin from now on are the final ones.
     fn healed(&mut self);
@@ -167,7 +173,7 @@ pub trait Orchestrated {
         loop {
             let mut context = self.nemesis_context();
             context.progress = self.orchestrator().watch.progress();
-            match self.orchestrator().nemesis.next(&context) {
+            match self.orchestrator().nemesis.poll(&context) {
                 NextFault::Inject(fault) => {
                     let is_waited_for = self.orchestrator().nemesis.is_patient();
                     inject(self, fault, &context, is_waited_for)?;
@@ -180,7 +186,7 @@ pub trait Orchestrated {
     /// Ends all faults. Clients go on with their operations.
     fn heal(&mut self) -> Result<(), Self::Error> {
         let context = self.nemesis_context();
-        for fault in self.orchestrator().nemesis.heal(&context) {
+        for fault in self.orchestrator().nemesis.end_all(&context) {
             inject(self, fault, &context, false)?;
         }
         self.healed();
@@ -212,7 +218,7 @@ fn inject<S: Orchestrated + ?Sized>(
         return Ok(());
     };
     let recorded = fault.clone();
-    if system.inject(fault)? {
+    if system.apply(fault)? {
         let watch = &mut system.orchestrator().watch;
         watch.fault(context.time_us, &recorded, context.nodes, is_waited_for);
     }

@@ -9,7 +9,9 @@ use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::Invocation;
-use crate::plan::nemesis::{DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates};
+use crate::plan::nemesis::{
+    DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates, ServerFault, released,
+};
 pub use run_log::RunLog;
 
 /// How an operation ended.
@@ -136,6 +138,12 @@ pub trait SystemUnderTest {
         None
     }
 
+    /// Returns the interface for the built-in faults of servers, if the system supports them.
+    #[doc(hidden)]
+    fn as_server(&mut self) -> Option<&mut dyn RunServerFault> {
+        None
+    }
+
     /// Returns the nodes that lost their disks and do not serve again yet.
     fn recovering(&self) -> BTreeSet<NodeId> {
         BTreeSet::new()
@@ -208,12 +216,21 @@ pub trait RunOwnFault {
     fn end(&mut self, fault: OwnFault);
 }
 
+/// The built-in faults of servers can begin and end.
+#[doc(hidden)]
+pub trait RunServerFault {
+    fn begin(&mut self, fault: ServerFault, nodes: &BTreeSet<NodeId>);
+
+    /// Ends the fault at all nodes.
+    fn end(&mut self, fault: ServerFault);
+}
+
 /// A fault that the subject does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("this system does not support the fault `{fault}`; choose other faults")]
 pub struct CannotInject {
     /// The fault.
-    pub fault: Fault,
+    pub fault: released::Fault,
 }
 
 /// Injects a fault, or ends one.
@@ -221,49 +238,13 @@ pub struct CannotInject {
 /// # Errors
 ///
 /// If the subject does not support it.
-pub fn inject(subject: &mut dyn SystemUnderTest, fault: &Fault) -> Result<(), CannotInject> {
-    try_to_inject(subject, fault).ok_or_else(|| CannotInject {
-        fault: fault.clone(),
-    })
-}
-
-fn try_to_inject(subject: &mut dyn SystemUnderTest, fault: &Fault) -> Option<()> {
-    match fault {
-        Fault::Partition(grudge) => subject.as_cut()?.cut(grudge),
-        Fault::Heal => subject.as_cut()?.cut(&Grudge::default()),
-        Fault::Packet(rates) => subject.as_disturb()?.disturb(*rates),
-        Fault::PacketCalm => subject.as_disturb()?.disturb(PacketRates::default()),
-        Fault::Kill { nodes, loss } => {
-            let power = subject.as_kill()?;
-            nodes.iter().for_each(|node| power.kill(*node));
-            if *loss != DiskLoss::Nothing {
-                let disks = subject.as_damage()?;
-                nodes.iter().for_each(|node| disks.lose(*node, *loss));
-            }
-        }
-        Fault::Restart { nodes } => {
-            let power = subject.as_kill()?;
-            nodes.iter().for_each(|node| power.restart(*node));
-        }
-        Fault::Pause { nodes } => {
-            let power = subject.as_pause()?;
-            nodes.iter().for_each(|node| power.pause(*node));
-        }
-        Fault::Resume { nodes } => {
-            let power = subject.as_pause()?;
-            nodes.iter().for_each(|node| power.resume(*node));
-        }
-        Fault::ClockRate { nodes, rate_ppm } => subject.as_set_clock()?.run_at(nodes, *rate_ppm),
-        Fault::ClockBump { nodes, ahead_us } => subject.as_set_clock()?.bump(nodes, *ahead_us),
-        Fault::ClockReset => subject.as_set_clock()?.reset(),
-        Fault::DiskSlow { nodes, delay_us } => subject.as_damage()?.slow(nodes, *delay_us),
-        Fault::DiskFast => subject.as_damage()?.slow(&BTreeSet::new(), 0),
-        Fault::DiskFull { nodes } => subject.as_damage()?.fill(nodes),
-        Fault::DiskSpace => subject.as_damage()?.fill(&BTreeSet::new()),
-        Fault::Own { fault, nodes } => subject.as_own()?.begin(*fault, nodes),
-        Fault::OwnOver { fault } => subject.as_own()?.end(*fault),
-        // A copy of a packet can be kept back for a minute only where we control the packets.
-        Fault::Late { .. } | Fault::LateOver => return None,
-    }
-    Some(())
+pub fn inject(
+    subject: &mut dyn SystemUnderTest,
+    fault: &released::Fault,
+) -> Result<(), CannotInject> {
+    Fault::from(fault.clone())
+        .inject(subject)
+        .ok_or_else(|| CannotInject {
+            fault: fault.clone(),
+        })
 }

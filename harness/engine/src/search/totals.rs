@@ -8,7 +8,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 
 use crate::judge::evidence::Evidence;
 use crate::judge::{Operations, Outcomes, broken_isolation};
-use crate::plan::nemesis::is_end;
+use crate::plan::nemesis::recorded::is_end_name;
 use crate::run::coverage::Coverage;
 use crate::subject::{Description, Observed};
 
@@ -229,7 +229,7 @@ impl Totals {
     /// Counts the faults by kind, without the events that end them.
     pub fn injected_faults(&self) -> SortedMap<&'static str, u64> {
         let mut counts = self.faults.clone();
-        counts.retain(|kind, count| *count > 0 && !is_end(kind));
+        counts.retain(|kind, count| *count > 0 && !is_end_name(kind));
         counts
     }
 

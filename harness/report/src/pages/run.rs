@@ -228,7 +228,7 @@ mod tests {
         ] {
             let end = fault.remedy().unwrap().to_string();
 
-            assert_eq!(of(&fault.to_string()), Some((fault.kind(), true)));
+            assert_eq!(of(&fault.to_string()), Some((fault.name(), true)));
             assert_eq!(
                 [of(&end), of(earlier_end)],
                 [Some((fault.kind(), false)); 2]

@@ -11,7 +11,7 @@ use tribunal_audit::server::{built_in, operations};
 use tribunal_checkers::model::Shape;
 use tribunal_checkers::properties::{PropertyInfo, events, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
-use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS};
+use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, server_families};
 use tribunal_engine::plan::workload::{self, System};
 use tribunal_histories::{Format, SortedSet};
 use tribunal_protocols::registry::{Protocol, protocols};
@@ -293,36 +293,6 @@ pub(super) fn workload_entry(workload: &workload::Entry, messages: Vec<&str>) ->
         .with("must be seen", workload.probes.iter().map(|it| it.name))
 }
 
-/// The faults that only servers have.
-const SERVER_FAULTS: &[(&str, &str)] = &[
-    (
-        "stop",
-        "Stops nodes with the signal of [stop], and starts them again. Finds shutdowns that lose data, or report a \
-         write as failed that then takes effect. Only for servers.",
-    ),
-    (
-        "upgrade",
-        "Stops one node at a time, and starts it as the version in its `upgrade` table. Finds changes of formats and \
-         messages that break a mixed cluster. Only for servers.",
-    ),
-    (
-        "membership",
-        "Adds, removes and replaces members as [membership] describes, while other faults go on. Finds overlapping \
-         changes, forgotten configurations, and removed leaders that keep answering. Only for servers.",
-    ),
-    (
-        "sync-error",
-        "Makes one fsync fail with EIO, and later restarts the node. Finds servers that ignore the error, or trust a \
-         second attempt. Only for servers.",
-    ),
-    (
-        "corruption",
-        "Restarts one node or a minority with a damaged file: an inverted sector (corruption:sector), a flipped bit \
-         (corruption:bit-flip) or a lost end (corruption:truncate). Finds servers that return or replicate damaged \
-         data. Only for servers.",
-    ),
-];
-
 fn faults() -> Vec<Entry> {
     let families = FAMILIES.iter().map(|family| {
         let variants = family.variants.iter();
@@ -331,8 +301,9 @@ fn faults() -> Vec<Entry> {
             .with("needs to", family.needs)
             .with("variants", variants)
     });
-    let selections = SERVER_FAULTS.iter().chain(SELECTIONS).map(Entry::of_pair);
-    families.chain(selections).collect()
+    let of_servers = server_families().map(|it| Entry::new(it.name, it.about));
+    let selections = SELECTIONS.iter().map(Entry::of_pair);
+    families.chain(of_servers).chain(selections).collect()
 }
 
 fn models() -> Vec<Entry> {

@@ -16,7 +16,7 @@ use serde::de::{Deserializer, MapAccess, Visitor};
 use toml::Spanned;
 use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, STOP, Timers, UPGRADE, add_family};
 
-use crate::config::claims::DISK_ERRORS;
+use crate::config::claims::names_on_request;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 
 #[derive(Debug, Default)]
@@ -139,7 +139,7 @@ impl FaultsTable {
         let built_in = FAMILIES
             .iter()
             .map(|it| it.name)
-            .chain(DISK_ERRORS)
+            .chain(names_on_request())
             .chain([STOP, UPGRADE]);
         let mut known: Vec<&str> = built_in.collect();
         known.extend(self.own.iter().map(|it| it.0.get_ref().as_str()));

@@ -9,12 +9,12 @@ use std::path::Path;
 use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
+use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::run::disk::{FileId, Files, SECTOR};
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_virtual_time::nodes::DiskCall;
 
 use super::tree::{Tree, data_from, read};
-use crate::config::claims::CorruptionKind;
 
 /// The weights of the places at which a file is truncated: in its last sector with data, in any, and at its start.
 const CUT_WEIGHTS: [u32; 3] = [3, 3, 1];

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::plan::nemesis::DiskLoss;
 
 use super::corruption::DamagedFile;
-use crate::config::claims::CorruptionKind;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum DiskOrder {

@@ -2,10 +2,10 @@
 
 use std::os::unix::fs::FileExt;
 
+use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::run::disk::BLOCK;
 
 use super::*;
-use crate::config::claims::CorruptionKind;
 
 /// Returns a disk on the empty folder `root` in a place.
 fn disk_in(place: &Path) -> Folder {

@@ -197,7 +197,7 @@ impl Cluster {
         }
 
         let mut ends = Vec::new();
-        for (_, fault) in self.run_log.faults() {
+        for (_, fault) in self.run_log.injected() {
             ends.retain(|end| end != fault);
             ends.extend(fault.remedy().filter(|end| !ends.contains(end)));
         }

@@ -5,12 +5,11 @@
 //! is *lasting*: n2 may still exit because of it, and in a cluster of three, no other node's files are damaged afterwards.
 
 use tribunal_engine::judge::evidence::{Effect, Omission};
-use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
+use tribunal_engine::plan::nemesis::{CORRUPTION, CorruptionKind, DiskLoss, Fault, ServerFault};
 use tribunal_engine::run::system::{Kill, SystemUnderTest};
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::Cluster;
-use crate::config::claims::{CORRUPTION, CorruptionKind};
 use crate::platform::disk::DiskOrder;
 
 /// The precision of the time from which damage is drawn. A script repeats a fault at nearly the same time.
@@ -29,16 +28,22 @@ impl Cluster {
     pub(super) fn corruption_kind(&self, name: &str) -> Option<CorruptionKind> {
         match self.plan.settings.tables.faults.own_named(name) {
             Some(_) => None,
-            None => CorruptionKind::of_fault(name),
+            None => [
+                CorruptionKind::Sector,
+                CorruptionKind::BitFlip,
+                CorruptionKind::Truncate,
+            ]
+            .into_iter()
+            .find(|it| ServerFault::Corruption(*it).name() == name),
         }
     }
 
     /// Reduces a corruption to the nodes whose files may be damaged now. Other faults stay as they are.
     pub(super) fn limit_corruption(&self, mut fault: Fault) -> Option<Fault> {
-        let Fault::Own { fault: own, nodes } = &mut fault else {
+        let Fault::Server { fault: own, nodes } = &mut fault else {
             return Some(fault);
         };
-        if self.corruption_kind(own.name).is_none() {
+        if self.corruption_kind(own.name()).is_none() {
             return Some(fault);
         }
 
@@ -72,7 +77,7 @@ impl Cluster {
     /// Damages a file of each of these nodes, and restarts them.
     pub(super) fn corrupt(&mut self, name: &'static str, kind: CorruptionKind, nodes: NodeSet) {
         // Stored scripts rely on the number for a sector. The time also stays the same if other faults are removed.
-        let faults = self.run_log.faults();
+        let faults = self.run_log.injected();
         let step = faults.last().map_or(0, |it| it.0 / SEED_STEP_US);
         let (number, effect) = match kind {
             CorruptionKind::Sector => (faults.len() as u64, Effect::SectorsCorrupted),

@@ -6,14 +6,13 @@ use std::path::Path;
 
 use tribunal_engine::judge::evidence::{Effect, Omission};
 use tribunal_engine::judge::obligation::Obligation;
-use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, Target};
+use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, ServerFault, Target};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
 use super::Cluster;
 use crate::Time;
-use crate::config::claims::SYNC_ERROR;
 use crate::config::topology::ProcessOwner;
 use crate::platform::container::MESSAGES;
 use crate::platform::disk::{DiskOrder, OpenFiles};
@@ -55,10 +54,10 @@ impl Cluster {
         let full = Fault::DiskFull {
             nodes: BTreeSet::new(),
         }
-        .kind();
+        .name();
         for (kind, effect) in [
             (full, Effect::WritesRefused),
-            (SYNC_ERROR, Effect::SyncsFailed),
+            (ServerFault::SyncError.name(), Effect::SyncsFailed),
         ] {
             if let Some(faults) = coverage.faults.get_mut(kind)
                 && self.plan.settings.tables.faults.own_named(kind).is_none()
@@ -176,7 +175,7 @@ impl Cluster {
             .iter()
             .map(|it| 1 + usize::from(it.family.changes_members()));
         let planned = earlier.map_or(steps.sum(), |earlier| count(&earlier.faults));
-        let injected = count(self.run_log.faults());
+        let injected = count(self.run_log.injected());
         if injected < planned && !self.tolerance.has_skipped && self.failure.is_none() {
             self.evidence
                 .omit(Omission::ScheduleIncomplete { injected, planned });

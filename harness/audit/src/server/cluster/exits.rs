@@ -150,7 +150,7 @@ impl Cluster {
             self.exited_in_setup(node, served, status, crash);
         } else {
             // A server may refuse to start while it cannot reach the others. It must start once the faults have ended.
-            let may_retry = crash.restart_limit.is_none() || !self.run_log.faults().is_empty();
+            let may_retry = crash.restart_limit.is_none() || !self.run_log.injected().is_empty();
             if has_given_up && may_retry && server.retries.plan() {
                 return;
             }

@@ -8,9 +8,11 @@ use std::{fs, io};
 use rustix::process::Signal;
 use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{
-    DiskLoss, Fault, Grudge, MemberChange, OwnFault, STOP, UPGRADE,
+    DiskLoss, Fault, Grudge, OwnFault, STOP, ServerFault, UPGRADE,
 };
-use tribunal_engine::run::system::{Cut, Damage, Kill, Pause, RunOwnFault, SetClock};
+use tribunal_engine::run::system::{
+    Cut, Damage, Kill, Pause, RunOwnFault, RunServerFault, SetClock,
+};
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
@@ -254,7 +256,7 @@ impl Cluster {
             is_idle &= !self.set_clock(*node, clock);
         }
         if is_idle {
-            *self.damages.idle.entry(fault.kind()).or_default() += 1;
+            *self.damages.idle.entry(fault.name()).or_default() += 1;
         }
     }
 
@@ -291,11 +293,21 @@ impl SetClock for Cluster {
     }
 }
 
+impl RunServerFault for Cluster {
+    fn begin(&mut self, fault: ServerFault, nodes: &BTreeSet<NodeId>) {
+        match fault {
+            ServerFault::Members(change) => self.change_members(change, nodes.iter().copied()),
+            _ => RunOwnFault::begin(self, OwnFault::named(fault.name()), nodes),
+        }
+    }
+
+    fn end(&mut self, fault: ServerFault) {
+        RunOwnFault::end(self, OwnFault::named(fault.name()));
+    }
+}
+
 impl RunOwnFault for Cluster {
     fn begin(&mut self, fault: OwnFault, nodes: &BTreeSet<NodeId>) {
-        if let Some(kind) = MemberChange::of(fault) {
-            return self.change_members(kind, nodes.iter().copied());
-        }
         self.own_faults
             .begun
             .extend(nodes.iter().map(|node| (fault, *node)));

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
-use tribunal_engine::plan::nemesis::{Fault, Selection};
+use tribunal_engine::plan::nemesis::{CORRUPTION, Fault, Selection};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_histories::{Kind, NodeId, Value};
 use tribunal_virtual_time::threads;
 
 use super::Cluster;
-use crate::config::claims::{CORRUPTION, claimed_name};
+use crate::config::claims::claimed_name;
 use crate::config::reply::MISSING_PART;
 use crate::output::shown;
 use crate::platform::hosts::host_of_node;
@@ -74,7 +74,7 @@ impl Cluster {
     pub(super) fn await_recovery(&mut self, stop: &dyn Fn() -> bool) {
         let (since_us, patience) = (self.now_us(), self.patience());
         if self.has_begun {
-            let faults = self.run_log.faults().len();
+            let faults = self.run_log.injected().len();
             self.recovery.lock().begin(since_us, faults, patience);
         }
         let is_patient = self.has_begun
@@ -118,8 +118,8 @@ impl Cluster {
     /// Returns a fault of this run that `needs_operator` lists.
     pub(super) fn fault_needing_operator(&self) -> Option<String> {
         let named = &self.plan.settings.tables.faults.needs_operator;
-        let faults = self.run_log.faults().iter().map(|it| &it.1);
-        let families = Selection::of_faults(faults.filter(|_| !named.is_empty())).families();
+        let faults = self.run_log.injected().iter().map(|it| &it.1);
+        let families = Selection::for_faults(faults.filter(|_| !named.is_empty())).families();
         let name = named.iter().find(|name| {
             families
                 .iter()
@@ -284,10 +284,14 @@ impl Cluster {
     ) {
         // Other nodes may be what these are waiting for.
         let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
-        let jumps = self.run_log.faults().iter().map(|(_, fault)| match fault {
-            Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),
-            _ => 0,
-        });
+        let jumps = self
+            .run_log
+            .injected()
+            .iter()
+            .map(|(_, fault)| match fault {
+                Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),
+                _ => 0,
+            });
         let has_exited = |node: &NodeId| {
             self.nodes[node.index()].has_completed && !self.plan.settings.group_of(*node).is_job
         };

@@ -14,7 +14,8 @@ use tribunal_engine::plan::generator::{Call, Invocation, once, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, Progress};
 use tribunal_engine::run::system::drive::{Options, drive};
 use tribunal_engine::run::system::{
-    Completion, Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, SetClock, SystemUnderTest,
+    Completion, Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, RunServerFault, SetClock,
+    SystemUnderTest,
 };
 use tribunal_engine::util::log;
 use tribunal_histories::{EventRecord, Kind, NodeId, SortedMap, Value};
@@ -245,7 +246,7 @@ impl Cluster {
             final_generator: sleep(0),
             concurrency: self.plan.clients(),
             seed: self.seed,
-            nemesis: Nemesis::scripted([]),
+            nemesis: Nemesis::from_script([]),
             timeout_us: self.plan.settings.timeout_us(),
         };
         let recorded = std::mem::take(&mut self.run_log);
@@ -289,7 +290,7 @@ impl Cluster {
                 value: &value,
                 is_timeout,
                 at_us: self.now_us(),
-                faults: self.run_log.faults().len(),
+                faults: self.run_log.injected().len(),
             });
         } else {
             self.recovery.lock().note_served(node, kind);
@@ -469,6 +470,8 @@ impl SystemUnderTest for Cluster {
     }
 
     fn admit(&mut self, mut fault: Fault) -> Option<Fault> {
+        fault
+            .prefer_user_defined(|name| self.plan.settings.tables.faults.own_named(name).is_some());
         if !fault.is_end() {
             if self.now_us() < self.channels.received.quiet_until_us || self.bootstrap.is_active() {
                 return None;
@@ -491,7 +494,7 @@ impl SystemUnderTest for Cluster {
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
         if let Some(ends) = self.calming() {
-            nemesis.add_round(ends);
+            nemesis.schedule(ends);
             return;
         }
         if self.triggers.is_none() {
@@ -551,6 +554,10 @@ impl SystemUnderTest for Cluster {
     }
 
     fn as_own(&mut self) -> Option<&mut dyn RunOwnFault> {
+        Some(self)
+    }
+
+    fn as_server(&mut self) -> Option<&mut dyn RunServerFault> {
         Some(self)
     }
 

@@ -32,7 +32,7 @@ pub(super) struct ExitRow {
 impl Cluster {
     /// Returns a pause that grows with the current fault. Otherwise a minute of futile starts could take up a search.
     fn outage_pause(&self) -> Duration {
-        match self.run_log.faults().last() {
+        match self.run_log.injected().last() {
             Some((at_us, fault)) if self.has_overlap && !fault.is_end() => {
                 Duration::from_micros(self.now_us().saturating_sub(*at_us)).min(OUTAGE_PAUSE_MAX)
             }
@@ -46,7 +46,7 @@ impl Cluster {
         let policy = group.restart;
         let has_completed = status.success() && group.may_complete();
         // The policy in a Compose file was not written for this test.
-        let is_expected = !group.is_service && !self.run_log.faults().is_empty();
+        let is_expected = !group.is_service && !self.run_log.injected().is_empty();
         let outage_pause = self.outage_pause();
         let label = self.plan.settings.label(node);
 

@@ -125,8 +125,8 @@ impl Cluster {
             Fault::Restart { nodes },
         ] {
             self.watch_majority(&fault);
-            self.ledger().fault(&fault);
-            let injected = inject(self, &fault);
+            self.ledger().record(&fault);
+            let injected = inject(self, &fault.into());
             self.needed(injected.map_err(|error| error.to_string()));
         }
         self.disturb_starts();

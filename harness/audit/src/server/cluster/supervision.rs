@@ -172,7 +172,7 @@ impl Cluster {
 
     /// Returns whether a node is paused or partitioned.
     fn has_blocked_node(&self) -> bool {
-        let mut faults = self.run_log.faults().iter().map(|it| &it.1);
+        let mut faults = self.run_log.injected().iter().map(|it| &it.1);
         let last_cut = faults.rfind(|it| matches!(it, Fault::Partition(_) | Fault::Heal));
         matches!(last_cut, Some(Fault::Partition(_))) || !self.paused().is_empty()
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use tribunal_engine::judge::evidence::{Effect, Omission};
-use tribunal_engine::plan::nemesis::{DiskLoss, Fault, MemberChange, Selection, targets_mut};
+use tribunal_engine::plan::nemesis::{Fault, MemberChange, Selection};
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
@@ -106,23 +106,10 @@ impl Cluster {
 
     /// Returns the nodes that a fault takes down.
     pub(super) fn victims(&self, fault: &Fault) -> NodeSet {
-        let is_restart = |fault| {
-            MemberChange::of(fault).is_none()
-                && self
-                    .plan
-                    .settings
-                    .tables
-                    .faults
-                    .own_named(fault.name)
-                    .is_none()
-        };
-        match fault {
-            Fault::Kill { nodes, .. } | Fault::Pause { nodes } | Fault::DiskFull { nodes } => {
-                nodes.iter().copied().collect()
-            }
-            Fault::Own { fault, nodes } if is_restart(*fault) => nodes.iter().copied().collect(),
-            _ => NodeSet::EMPTY,
-        }
+        let nodes = fault
+            .nodes()
+            .filter(|_| !fault.is_end() && fault.kind().takes_nodes_down);
+        nodes.into_iter().flatten().copied().collect()
     }
 
     /// Returns the limits for the faults of a family.
@@ -154,8 +141,8 @@ impl Cluster {
             return reduced;
         }
 
-        let nodes = |mut fault: Fault| targets_mut(&mut fault).cloned();
-        let is_change = MemberChange::ALL.iter().any(|it| it.kind() == fault.kind());
+        let nodes = |mut fault: Fault| fault.nodes_mut().cloned();
+        let is_change = fault.member_change().is_some();
         // The second step of a round makes no sense without the first.
         if is_change && self.tolerance.has_skipped {
             return None;
@@ -171,23 +158,14 @@ impl Cluster {
     }
 
     fn reduced(&mut self, mut fault: Fault) -> Option<Fault> {
-        if let Fault::Own { fault, nodes } = &fault
-            && let Some(kind) = MemberChange::of(*fault)
-        {
+        if let Some((kind, nodes)) = fault.member_change().zip(fault.nodes()) {
             return self.tolerated_change(kind, nodes.iter().copied().collect());
         }
 
         let victims = self.victims(&fault);
-        let family = Selection::of_faults([&fault]).families().pop();
+        let family = Selection::for_faults([&fault]).families().pop();
         let mut limits = self.limits(family.map_or("", |it| it.name));
-        let destroys_data = matches!(
-            fault,
-            Fault::Kill {
-                loss: DiskLoss::Disk,
-                ..
-            }
-        ) || self.corruption_kind(fault.kind()).is_some();
-        if destroys_data && !self.membership.pool.is_empty() {
+        if fault.kind().destroys_data && !self.membership.pool.is_empty() {
             limits.push(DownMax::Minority);
         }
 
@@ -210,7 +188,7 @@ impl Cluster {
             self.evidence.count(Effect::FaultsLimited, 1);
         }
 
-        if let Some(nodes) = targets_mut(&mut fault) {
+        if let Some(nodes) = fault.nodes_mut() {
             nodes.retain(|node| !spared.contains(*node));
             if nodes.is_empty() {
                 return None;

@@ -66,7 +66,7 @@ impl CallTriggers {
                 feedback
                     .triggers
                     .push(call.point ^ u64::from(hit.trap.is_after));
-                nemesis.fire(Trigger::Call(call), context).map(|it| it.0)
+                nemesis.trigger(Trigger::Call(call), context).map(|it| it.0)
             } else {
                 scripted_hit(call.lane, now_us)
             };

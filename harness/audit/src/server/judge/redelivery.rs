@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::plan::declarations::Declarations;
+use tribunal_engine::plan::nemesis::{Fault, NodeNames};
 use tribunal_histories::{EventRecord, Kind, Process, Value};
 
 /// Fails the reads that only repeat a prefix after a restart. `events` end before the final reads.
@@ -13,7 +14,9 @@ pub(super) fn excuse(events: &mut [EventRecord], declarations: Declarations) {
     // For each client, its longest read, and whether a node has restarted since.
     let mut longest: BTreeMap<Process, (Value, bool)> = BTreeMap::new();
     for event in events {
-        if event.process == Process::Nemesis && ["kill", "restart"].contains(&&*event.function) {
+        if let Some(Fault::Kill { .. } | Fault::Restart { .. }) =
+            Fault::of_event(event, NodeNames::FromOne)
+        {
             longest
                 .values_mut()
                 .for_each(|(_, has_restarted)| *has_restarted = true);

@@ -129,7 +129,7 @@ impl Plan {
     pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
         let powers = &self.capabilities();
         if let Some(earlier) = &self.repeated {
-            return Ok(Nemesis::scripted(earlier.faults.iter().cloned()));
+            return Ok(Nemesis::from_script(earlier.faults.iter().cloned()));
         }
         if !self.schedule.is_empty() {
             return Nemesis::scheduled(&self.schedule, powers, seed);

@@ -12,13 +12,11 @@ use tribunal_histories::{History, NodeId, Process};
 use super::rerun::Rerun;
 use super::symptom::Symptom;
 use crate::judge::Outcomes;
-use crate::plan::nemesis::{DiskLoss, Fault, Grudge, OwnFault, STOP, UPGRADE, is_end};
-use crate::plan::script::{Layout, Script, targets_mut};
+use crate::plan::nemesis::recorded::held_node;
+use crate::plan::nemesis::{DELAY_CAUSE, Fault, NodeNames, RESTART, STOP};
+use crate::plan::script::{Layout, Script};
 use crate::subject::{Repeat, Subject};
 
-const DELAY: &str = "delay";
-const RESTART: &str = "restart";
-const POWER_FAILURE: &str = "power-failure";
 const NO_FAULT: &str = "no fault";
 
 /// The word between a kind and its group.
@@ -29,22 +27,17 @@ pub struct Needs(pub BTreeSet<String>);
 
 /// Returns the kind of a fault, and then the kinds that it includes.
 fn kinds(fault: &Fault) -> Vec<&'static str> {
-    match fault {
-        _ if fault.is_end() => Vec::new(),
-        Fault::Kill { loss, .. } => match loss {
-            DiskLoss::Nothing => vec![RESTART],
-            DiskLoss::Disk => vec!["wipe", RESTART],
-            _ => vec![POWER_FAILURE, RESTART],
-        },
-        Fault::DiskFull { .. } => vec!["full-disk", RESTART],
-        Fault::ClockBump { .. } | Fault::ClockRate { .. } => vec!["clock"],
-        Fault::Own { fault, .. } => match fault.name {
-            UPGRADE => vec![UPGRADE, STOP],
-            name @ ("sync-error" | "corruption") => vec![name, POWER_FAILURE, RESTART],
-            name if name.starts_with("corruption:") => vec![name, POWER_FAILURE, RESTART],
-            name => vec![name],
-        },
-        _ => vec![DELAY],
+    if fault.is_end() {
+        return Vec::new();
+    }
+    let kind = fault.kind();
+    [&[kind.cause], kind.includes].concat()
+}
+
+/// Returns the fault that a held thread or connection counts as.
+fn hold_at(node: NodeId) -> Fault {
+    Fault::Pause {
+        nodes: [node].into(),
     }
 }
 
@@ -70,9 +63,9 @@ pub struct Injected<'a>(Vec<(Vec<&'static str>, Option<&'a str>)>);
 impl<'a> Injected<'a> {
     fn new(faults: impl Iterator<Item = Fault>, layout: &'a Layout) -> Self {
         let mut hits = Vec::new();
-        for mut fault in faults.filter(|it| !it.is_end()) {
+        for fault in faults.filter(|it| !it.is_end()) {
             let kinds = kinds(&fault);
-            match targets_mut(&mut fault) {
+            match fault.nodes() {
                 Some(nodes) if !nodes.is_empty() => {
                     hits.extend(nodes.iter().map(|it| (kinds.clone(), layout.group_of(*it))));
                 }
@@ -84,9 +77,7 @@ impl<'a> Injected<'a> {
 
     pub fn of_script(script: &Script, layout: &'a Layout) -> Self {
         let holds = script.holds.iter().filter(|it| it.strikes_us.is_none());
-        let holds = holds.map(|it| Fault::Pause {
-            nodes: [it.node].into(),
-        });
+        let holds = holds.map(|it| hold_at(it.node));
         let faults = script.faults.iter().map(|it| it.1.clone());
         Self::new(faults.chain(holds), layout)
     }
@@ -96,7 +87,9 @@ impl<'a> Injected<'a> {
         let events = history
             .records()
             .filter(|it| it.process == Process::Nemesis);
-        let faults = events.filter_map(|it| recorded(&it.function, it.value.as_name()?));
+        let faults = events.filter_map(|it| {
+            Fault::of_event(&it, NodeNames::FromOne).or_else(|| held_node(&it).map(hold_at))
+        });
         Self::new(faults, layout)
     }
 
@@ -132,31 +125,6 @@ impl<'a> Injected<'a> {
         }
         (stronger, all)
     }
-}
-
-/// Returns a fault of the same kinds and on the same nodes as an event such as `kill n2, losing the whole disk`.
-fn recorded(kind: &str, text: &str) -> Option<Fault> {
-    use DiskLoss::{All, Disk, Nothing, Reorder, Suffix, Torn};
-
-    let words = text.split([' ', ',']);
-    let nodes: BTreeSet<NodeId> = words.filter_map(|it| it.parse().ok()).collect();
-    Some(match kind {
-        "kill" => {
-            let mut losses = [All, Suffix, Torn, Reorder, Disk].into_iter();
-            let loss = losses.find(|it| text.ends_with(&it.to_string()));
-            let loss = loss.unwrap_or(Nothing);
-            Fault::Kill { nodes, loss }
-        }
-        "partition" | "packet" | "late copies" => Fault::Partition(Grudge::default()),
-        "pause" | "hold" | "slow disk" => Fault::Pause { nodes },
-        "clock rate" | "clock bump" => Fault::ClockBump { nodes, ahead_us: 0 },
-        "full disk" => Fault::DiskFull { nodes },
-        _ if is_end(kind) || nodes.is_empty() || !text.starts_with(kind) => return None,
-        _ => {
-            let fault = OwnFault::named(kind);
-            Fault::Own { fault, nodes }
-        }
-    })
 }
 
 impl Needs {
@@ -211,22 +179,20 @@ impl Needs {
         narrowed
     }
 
-    /// Returns a script without faults of these kinds. Where possible, a plain restart takes the place of a power
-    /// failure, and a stop that of an upgrade.
+    /// Returns a script without faults of these kinds. Where possible, the weaker form of a fault takes its place.
     pub(super) fn removed_from(&self, script: &Script, layout: &Layout) -> Script {
         let mut faults = Vec::new();
-        let mut has_new_stops = false;
+        let mut new_ends = BTreeSet::new();
         for (at_us, fault) in &script.faults {
             let kinds = kinds(fault);
             let is_hit = |group| kinds.iter().any(|kind| self.has(kind, group));
             let mut rest = fault.clone();
-            let (false, Some(nodes)) = (fault.is_end(), targets_mut(&mut rest)) else {
+            let (false, Some(nodes)) = (fault.is_end(), rest.nodes_mut()) else {
                 if !is_hit(None) {
                     faults.push((*at_us, fault.clone()));
                 }
-                if has_new_stops && *fault == over(UPGRADE) {
-                    faults.push((*at_us, over(STOP)));
-                }
+                let end = fault.weaker().filter(|it| new_ends.contains(it));
+                faults.extend(end.map(|it| (*at_us, it)));
                 continue;
             };
 
@@ -238,18 +204,12 @@ impl Needs {
             }
 
             hit.retain(|it| !self.has(kinds[kinds.len() - 1], layout.group_of(*it)));
-            match fault {
-                _ if hit.is_empty() => {}
-                Fault::Kill { .. } => {
-                    let loss = DiskLoss::Nothing;
-                    faults.push((*at_us, Fault::Kill { nodes: hit, loss }));
-                }
-                Fault::Own { fault, .. } if fault.name == UPGRADE => {
-                    let fault = OwnFault::named(STOP);
-                    faults.push((*at_us, Fault::Own { fault, nodes: hit }));
-                    has_new_stops = true;
-                }
-                _ => {}
+            if let Some(mut weaker) = fault.weaker().filter(|_| !hit.is_empty())
+                && let Some(nodes) = weaker.nodes_mut()
+            {
+                *nodes = hit;
+                new_ends.extend(weaker.remedy());
+                faults.push((*at_us, weaker));
             }
         }
 
@@ -257,9 +217,9 @@ impl Needs {
             faults,
             ..script.clone()
         };
-        script
-            .holds
-            .retain(|it| it.strikes_us.is_some() || !self.has(DELAY, layout.group_of(it.node)));
+        script.holds.retain(|it| {
+            it.strikes_us.is_some() || !self.has(DELAY_CAUSE, layout.group_of(it.node))
+        });
         script
     }
 
@@ -302,11 +262,6 @@ impl Needs {
         let kinds = text.split(',').map(str::trim).filter(|it| *it != NO_FAULT);
         Self(kinds.map(str::to_owned).collect())
     }
-}
-
-fn over(name: &str) -> Fault {
-    let fault = OwnFault::named(name);
-    Fault::OwnOver { fault }
 }
 
 impl fmt::Display for Needs {

@@ -18,7 +18,7 @@ use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
-use crate::plan::nemesis::{Fault, MemberChange, log_uniform};
+use crate::plan::nemesis::{MemberChange, log_uniform};
 use crate::plan::script::parts::Part;
 use crate::plan::script::{Script, ScriptedOperation};
 use crate::plan::stream::Stream;
@@ -157,10 +157,10 @@ fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
 
 /// Counts the directions in which a script changes members: none, adding or removing, or both.
 fn member_changes(script: &Script) -> usize {
-    let changes = script.faults.iter().filter_map(|(_, fault)| match fault {
-        Fault::Own { fault, .. } => MemberChange::of(*fault),
-        _ => None,
-    });
+    let changes = script
+        .faults
+        .iter()
+        .filter_map(|(_, fault)| fault.member_change());
     BTreeSet::from_iter(changes.map(MemberChange::is_addition)).len()
 }
 

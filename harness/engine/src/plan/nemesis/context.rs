@@ -23,6 +23,13 @@ pub struct NemesisContext {
     pub progress: Progress,
 }
 
+impl NemesisContext {
+    /// Returns whether a node is up and not paused.
+    pub(super) fn is_running(&self, node: NodeId) -> bool {
+        self.up.contains(&node) && !self.paused.contains(&node)
+    }
+}
+
 /// How clients are doing in spite of the faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {

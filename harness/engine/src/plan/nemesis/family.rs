@@ -6,7 +6,7 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
 use super::context::NemesisContext;
-use super::fault::{Capability, Fault};
+use super::fault::{Capability, Fault, ServerFault};
 use super::members::{Members, WithoutSpares};
 use super::own_fault::OwnFault;
 
@@ -19,7 +19,7 @@ pub struct Family {
     pub about: &'static str,
     /// What a runtime must be able to do.
     pub needs: &'static [Capability],
-    /// The [kinds](Fault::kind) of its faults.
+    /// The [names](Fault::name) of its faults.
     pub strikes: &'static [&'static str],
     /// The ways to plan a round.
     pub variants: &'static [Variant],
@@ -41,11 +41,11 @@ pub(super) enum PlanRound {
     /// By faults that runtimes know.
     Known(fn(&mut RoundContext<'_>) -> Plan),
     /// By a fault of the user's own, at the nodes that the target picks.
-    Own(OwnFault, PickNodes),
+    User(OwnFault, PickNodes),
     /// By changes of members.
     Members(fn(&mut RoundContext<'_>) -> Plan),
-    /// By a user's fault at one of these nodes.
-    Rolling(OwnFault, &'static [NodeId]),
+    /// By this fault at one of these nodes.
+    Rolling(ServerFault, &'static [NodeId]),
 }
 
 impl Family {
@@ -74,26 +74,11 @@ impl Family {
             || self.strikes.iter().any(|kind| away.contains(kind))
     }
 
-    /// Returns whether its faults may hit all nodes at once. Replicas hold the same data, so their disks fill up together.
-    pub(super) fn can_hit_all(&self) -> bool {
-        self.needs.contains(&Capability::Kill)
-            || self.needs.contains(&Capability::Space)
-            || self.variants.iter().any(|variant| variant.name == "all")
-    }
-
-    /// Returns whether it makes writes or syncs fail.
-    pub(super) fn is_disk_error(&self) -> bool {
-        self.needs == [Capability::Space] || self.needs == [Capability::Disk, Capability::Own]
-    }
-
     /// Returns whether the user's programs carry out its faults.
     pub(super) fn is_user_defined(&self) -> bool {
-        self.is_from_file() && !self.changes_members()
-    }
-
-    /// Returns whether it exists only because a subject file describes it.
-    pub(super) fn is_from_file(&self) -> bool {
-        self.needs == [Capability::Own]
+        self.variants
+            .iter()
+            .any(|it| matches!(it.plan, PlanRound::User(..)))
     }
 
     /// Returns whether it is the built-in fault `membership`, or one of its variants.
@@ -139,12 +124,9 @@ impl Variant {
             PlanRound::Known(plan) | PlanRound::Members(plan) => plan(round),
             PlanRound::Rolling(fault, nodes) => {
                 let nodes = BTreeSet::from([*round.draw.pick(nodes)]);
-                round.lasting(Fault::Own { fault, nodes }, Fault::OwnOver { fault })
+                round.lasting(fault.at(nodes), Fault::ServerEnd(fault))
             }
-            PlanRound::Own(fault, target) => {
-                let nodes = target(round);
-                round.lasting(Fault::Own { fault, nodes }, Fault::OwnOver { fault })
-            }
+            PlanRound::User(fault, target) => round.at_servers(ServerFault::User(fault), target),
         }
     }
 
@@ -157,7 +139,7 @@ impl Variant {
     }
 }
 
-/// Which nodes a fault hits. After the node specifications of `jepsen.nemesis.combined`.
+/// Which nodes a fault hits.
 pub(super) type PickNodes = fn(&mut RoundContext<'_>) -> BTreeSet<NodeId>;
 
 /// The faults of a round with their times, in microseconds since the round began.
@@ -190,6 +172,17 @@ impl RoundContext<'_> {
         let mut nodes: Vec<NodeId> = NodeId::all(self.context.nodes).collect();
         self.draw.shuffle(&mut nodes);
         nodes
+    }
+
+    /// Draws a rate between two limits, per million.
+    pub(super) fn ppm(&mut self, lowest: u32, highest: u32) -> u32 {
+        lowest + self.draw.index((highest - lowest) as usize) as u32
+    }
+
+    /// Plans a fault of servers at the picked nodes, and its end.
+    pub(super) fn at_servers(&mut self, fault: ServerFault, target: PickNodes) -> Plan {
+        let nodes = target(self);
+        self.lasting(fault.at(nodes), Fault::ServerEnd(fault))
     }
 
     /// Plans a fault that lasts for the duration of the round, and then its end.

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use tracing::debug;
 use tribunal_core::draw::{Domain, Draw};
 
-use super::families::PRIMARIES;
 use super::family::delayed;
 use super::patience::{Choice, TICK_US, Turns};
 use super::scheduled::{ScheduledRound, Target, exactly};
+use super::targets::PRIMARIES;
 use super::{Fault, LeftOut, Members, NemesisContext, Pace, Plan, RoundContext, Variant};
 use crate::util::log::NEMESIS;
 
@@ -118,7 +118,7 @@ impl Lane {
                 // The node may have crashed by itself since the round was planned. The rest of the fault is injected,
                 // if there is any.
                 if let Some(fault) = fault.possible(context)
-                    && !left_out.has(fault.kind())
+                    && !left_out.has(fault.name())
                 {
                     return NextFault::Inject(fault);
                 }

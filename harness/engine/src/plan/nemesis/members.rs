@@ -7,7 +7,7 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::context::NemesisContext;
-use super::fault::{DiskLoss, Fault, targets_mut};
+use super::fault::{DiskLoss, Fault};
 use super::grudge::Grudge;
 
 /// The nodes that can join or leave a cluster. Both sets are empty if its members are fixed.
@@ -52,7 +52,7 @@ impl WithoutSpares {
         let all = Vec::from_iter(NodeId::all(self.numbers.len()));
         let is_for_members = matches!(
             fault,
-            Fault::Own { .. }
+            Fault::Server { .. }
                 | Fault::Kill {
                     loss: DiskLoss::Disk,
                     ..
@@ -63,7 +63,7 @@ impl WithoutSpares {
             *grudge = Grudge::between(&all, |at, from| {
                 grudge.drops(self.numbers[at], self.numbers[from])
             });
-        } else if let Some(nodes) = targets_mut(fault) {
+        } else if let Some(nodes) = fault.nodes_mut() {
             let is_hit = |node: &NodeId| {
                 nodes.contains(&self.numbers[node.index()])
                     && !(is_for_members && self.spares.contains(*node))

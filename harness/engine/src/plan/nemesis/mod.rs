@@ -12,51 +12,63 @@
 //! Each [`Family`] of faults has variants, which plan one round: a fault and its end. A [`Nemesis`] runs the rounds of
 //! all its families at the same time. A round depends only on the seed, the family and the number of the round, so
 //! without `kill`, the partitions would be the same. The [`NemesisContext`] tells the nemesis the state of the cluster,
-//! and it leaves out what is impossible: a node that is down cannot be killed. [`Nemesis::heal`] ends all faults.
+//! and it leaves out what is impossible: a node that is down cannot be killed. [`Nemesis::end_all`] ends all faults.
 //!
 //! A round begins at a time, or at a [`Trigger`]: a step of a simulated node, or a system call of a real one.
 //!
 //! After `jepsen.nemesis` and `jepsen.nemesis.combined`; the subsets of [`Selection::Swarm`] after Groce and others,
 //! "Swarm testing" (ISSTA 2012).
 
+mod actions;
+mod added;
 mod context;
-mod families;
 mod family;
 mod fault;
+mod fault_kind;
+mod faults;
 mod grudge;
 mod lane;
 mod leases;
-mod member_change;
 mod members;
-mod membership;
 mod node_names;
-mod own;
 mod own_fault;
 mod pace;
 mod packets;
 mod patience;
+#[doc(hidden)]
+pub mod recorded;
+#[doc(hidden)]
+pub mod released;
 mod scheduled;
 mod scheduler;
 mod selection;
 mod shape;
+mod targets;
 mod triggers;
 
+#[doc(hidden)]
+pub use added::add as enable_family;
 pub use context::{NemesisContext, Progress};
-pub use families::{FAMILIES, WITHOUT_COPIES};
 pub use family::{Family, Variant};
 use family::{Plan, RoundContext};
-pub use fault::{Capability, DiskLoss, Fault, PacketRates, targets_mut};
-pub(crate) use fault::{ENDS, is_end, is_ended_by};
+pub use fault::{
+    Capability, CorruptionKind, DiskLoss, Fault, MemberChange, PacketRates, ServerFault,
+};
+pub use fault_kind::{FaultKind, OutageKind};
+pub(crate) use faults::DELAY_CAUSE;
+pub use faults::corruption::CORRUPTION;
+pub(crate) use faults::kill::RESTART;
+pub use faults::membership::{MEMBERSHIP, add_membership_family};
+pub use faults::packet::WITHOUT_COPIES;
+pub use faults::stop::{STOP, add_stop_family};
+pub use faults::upgrade::{UPGRADE, add_upgrade_family};
+pub use faults::user::add_family;
+pub use faults::{FAMILIES, families_on_request, server_families};
 pub use grudge::Grudge;
 pub use lane::NextFault;
 pub use leases::LeftOut;
-pub use member_change::{MEMBERSHIP, MemberChange};
 pub use members::Members;
 pub use node_names::NodeNames;
-pub use own::{
-    STOP, UPGRADE, add_corruption_family, add_disk_family, add_family, add_membership_family,
-    add_stop_family, add_upgrade_family,
-};
 pub use own_fault::OwnFault;
 pub use pace::{Pace, log_uniform};
 pub use packets::PacketFaults;

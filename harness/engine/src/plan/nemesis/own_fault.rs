@@ -27,7 +27,7 @@ impl OwnFault {
     }
 }
 
-/// The end of the kind of an event that ends a user's fault.
+/// In a history, the end of a user-defined fault has its name with this suffix.
 pub(super) const OVER: &str = " over";
 
 impl fmt::Display for OwnFault {

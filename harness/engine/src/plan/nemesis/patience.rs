@@ -19,8 +19,10 @@
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
-use super::families::{BLACKOUT, LEADERS_HALF, PRIMARIES};
-use super::{ENDS, Family, Fault, NemesisContext, Pace, Progress, Variant};
+use super::faults::disk::BLACKOUT;
+use super::faults::partition::LEADERS_HALF;
+use super::targets::PRIMARIES;
+use super::{Family, Fault, NemesisContext, Pace, Progress, Variant};
 
 /// How long to wait for a node that does not recover.
 const RECOVERED_WITHIN_US: u64 = 10_000_000;
@@ -146,7 +148,7 @@ impl Turns {
         progress: &Progress,
     ) -> u64 {
         let mut lasting = progress.outlasted_us.iter();
-        let ended = lasting.find(|(kind, _)| ENDS.contains(&(kind, fault.kind())));
+        let ended = lasting.find(|(kind, _)| fault.is_end() && **kind == fault.kind().name);
         match ended {
             None => at_us,
             Some((_, Some(outlasted_us))) => at_us.max(outlasted_us + duration_us / 3),
@@ -202,7 +204,7 @@ mod tests {
     /// possible in it.
     fn next(nemesis: &mut Nemesis, context: &mut NemesisContext) -> (u64, Fault) {
         loop {
-            match nemesis.next(context) {
+            match nemesis.poll(context) {
                 NextFault::Inject(fault) => return (context.time_us / SECOND, fault),
                 NextFault::Wait(until_us) => context.time_us = until_us.expect("there is more"),
             }

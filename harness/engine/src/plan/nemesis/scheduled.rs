@@ -3,8 +3,9 @@
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
-use super::families::{PARTITION, PRIMARIES};
+use super::faults::partition;
 use super::patience::Choice;
+use super::targets::PRIMARIES;
 use super::{Capability, Family, Fault, Grudge, NemesisContext, Plan, RoundContext, Variant};
 
 /// A round of faults that begins at a given time.
@@ -68,7 +69,7 @@ impl Family {
     pub const BLOCK_INCOMING: Self = Self {
         name: "partition:one-way",
         variants: &[INCOMING],
-        ..PARTITION
+        ..partition::FAMILY
     };
 
     /// The one that blocks the messages from them.
@@ -128,7 +129,7 @@ impl ScheduledRound {
             plan.push((self.duration_us, Fault::Restart { nodes }));
         }
         for (_, fault) in plan {
-            if let Some(nodes) = super::targets_mut(fault) {
+            if let Some(nodes) = fault.nodes_mut() {
                 *nodes = targets.iter().copied().collect();
             }
         }
@@ -177,7 +178,7 @@ mod tests {
         let mut faults = Vec::new();
 
         loop {
-            match nemesis.next(&context) {
+            match nemesis.poll(&context) {
                 NextFault::Inject(fault) => {
                     faults.push(format!("{} {fault}", context.time_us / SECOND));
                     match fault {

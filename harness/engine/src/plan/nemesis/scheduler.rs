@@ -18,8 +18,8 @@ use crate::util::log::NEMESIS;
 
 /// Decides which faults happen. It is a pure value: a clone behaves identically.
 ///
-/// The orchestrator takes every fault from [`next`](Self::next), and calls [`heal`](Self::heal) at the end. A runtime
-/// that sees the steps or the system calls of its nodes also reports triggers to [`fire`](Self::fire).
+/// The orchestrator takes every fault from [`poll`](Self::poll), and calls [`end_all`](Self::end_all) at the end. A runtime
+/// that sees the steps or the system calls of its nodes also reports triggers to [`trigger`](Self::trigger).
 #[derive(Clone, Debug, Default)]
 pub struct Nemesis {
     pub(super) lanes: Vec<Lane>,
@@ -36,12 +36,15 @@ pub struct Nemesis {
     overlapping: Option<OverlappingLanes>,
     /// The remaining faults of triggered, overlapping and added rounds.
     pending: Lane,
+    /// The times at which the runtime must poll, even if no fault is due.
+    wake_times_us: BTreeSet<u64>,
 }
 
 impl Nemesis {
     /// Injects these faults at these times, if they are possible then. This repeats the faults of a run, or some of
     /// them.
-    pub fn scripted(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
+    #[doc(hidden)]
+    pub fn from_script(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
         let mut plan: Vec<(u64, Fault)> = faults.into_iter().collect();
         plan.sort_by_key(|(at_us, _)| *at_us);
         Self::of([Lane::scripted(plan)])
@@ -178,8 +181,7 @@ impl Nemesis {
     /// Makes the runtime ask again at this time.
     #[doc(hidden)]
     pub fn wake_at(&mut self, at_us: u64) {
-        let nodes = BTreeSet::new();
-        self.add_round(vec![(at_us, Fault::Restart { nodes })]);
+        self.wake_times_us.insert(at_us);
     }
 
     /// Returns whether overlapping faults may still begin.
@@ -214,7 +216,7 @@ impl Nemesis {
         lanes.follow(self.members);
         let triggers = lanes.triggers(context.time_us);
         for round in lanes.timed_rounds(context) {
-            self.add_round(round);
+            self.schedule(round);
         }
         triggers
     }
@@ -226,7 +228,8 @@ impl Nemesis {
     }
 
     /// Schedules the round of a trigger. Returns its first fault with its time, unless it has none.
-    pub fn fire(&mut self, trigger: Trigger, context: &NemesisContext) -> Option<(u64, Fault)> {
+    #[doc(hidden)]
+    pub fn trigger(&mut self, trigger: Trigger, context: &NemesisContext) -> Option<(u64, Fault)> {
         let rounds = match trigger {
             Trigger::Step(node) => vec![self.step_triggers.as_mut()?.plan(node, context)],
             Trigger::Call(call) => self.overlapping.as_mut()?.fire(&call, context),
@@ -237,16 +240,17 @@ impl Nemesis {
             debug!(target: NEMESIS, at_us = context.time_us, due_us, "triggered: {fault}");
         }
         for round in rounds {
-            self.add_round(round);
+            self.schedule(round);
         }
         first
     }
 
     /// Adds faults with their times, which may overlap with those that were added before. A partition replaces the
-    /// current one, so the end of that one is dropped. A fault of a subject file never overlaps with itself.
-    pub fn add_round(&mut self, round: Vec<(u64, Fault)>) {
+    /// current one, so the end of that one is dropped. A fault of servers never overlaps with itself.
+    #[doc(hidden)]
+    pub fn schedule(&mut self, round: Vec<(u64, Fault)>) {
         let plan = &mut self.pending.plan;
-        if let Some((from_us, first @ Fault::Own { .. })) = round.first()
+        if let Some((from_us, first @ Fault::Server { .. })) = round.first()
             && plan
                 .iter()
                 .any(|(at_us, end)| end.ends(first) && at_us > from_us)
@@ -273,8 +277,11 @@ impl Nemesis {
     }
 
     /// Returns the fault to inject now, or when to ask again.
-    pub fn next(&mut self, context: &NemesisContext) -> NextFault {
-        let mut earliest_us: Option<u64> = None;
+    #[doc(hidden)]
+    pub fn poll(&mut self, context: &NemesisContext) -> NextFault {
+        self.wake_times_us.retain(|at_us| *at_us > context.time_us);
+
+        let mut earliest_us = self.wake_times_us.first().copied();
         for lane in self.lanes.iter_mut().chain([&mut self.pending]) {
             lane.members = self.members;
             match lane.next(context, self.left_out, &mut self.leader_rounds) {
@@ -300,11 +307,13 @@ impl Nemesis {
 
     /// Ends all faults for good, except that some nodes may [stay down](Self::leaving_down). Returns what has to be
     /// injected for that, in order.
-    pub fn heal(&mut self, context: &NemesisContext) -> Vec<Fault> {
+    #[doc(hidden)]
+    pub fn end_all(&mut self, context: &NemesisContext) -> Vec<Fault> {
         self.lanes.clear();
         self.step_triggers = None;
         self.overlapping = None;
         self.pending = Lane::default();
+        self.wake_times_us.clear();
 
         // A node that has lost its disk recovers only with the help of the others.
         let stay_down = if context.recovering.is_empty() {

@@ -8,15 +8,14 @@ use std::sync::LazyLock;
 
 use tribunal_core::draw::{Domain, Draw};
 
-use super::families::{LATE, PRIMARIES};
+use super::faults::late;
+use super::faults::membership::{self, MEMBERSHIP};
 use super::lane::Lane;
 use super::leases::Kind;
-use super::member_change::MEMBERSHIP;
 use super::patience::{RealTime, Turns};
 use super::scheduled::ScheduledRound;
-use super::{
-    Capability, DiskLoss, FAMILIES, Family, Fault, LeftOut, Nemesis, Pace, Variant, membership, own,
-};
+use super::targets::PRIMARIES;
+use super::{Capability, FAMILIES, Family, Fault, LeftOut, Nemesis, Pace, Variant, added};
 use crate::plan::stream::Stream;
 use crate::util::spelling;
 
@@ -107,7 +106,7 @@ static SINGLE_VARIANTS: LazyLock<Vec<Family>> = LazyLock::new(|| {
 
 /// Returns the families that every runtime may know, and those that a subject's file has added.
 pub(crate) fn all_families() -> impl Iterator<Item = &'static Family> {
-    FAMILIES.iter().chain(own::added())
+    FAMILIES.iter().chain(added::added())
 }
 
 impl FromStr for Selection {
@@ -190,19 +189,14 @@ impl Family {
 }
 
 impl Selection {
-    /// Returns the families to which these faults belong. Several families kill nodes; of these it is `kill`.
-    pub fn of_faults<'a>(faults: impl IntoIterator<Item = &'a Fault>) -> Self {
-        // Three families have faults of the kind "kill".
-        let name_of = |fault: &Fault| match fault {
-            Fault::Kill {
-                loss: DiskLoss::Disk,
-                ..
-            } => "wipe",
-            Fault::Kill { loss, .. } if *loss != DiskLoss::Nothing => "disk",
-            Fault::DiskSlow { .. } => "disk:slow",
-            _ => fault.kind(),
-        };
-        let kinds: BTreeSet<_> = faults.into_iter().map(name_of).collect();
+    /// Returns the families to which these faults belong.
+    #[doc(hidden)]
+    pub fn for_faults<'a>(faults: impl IntoIterator<Item = &'a Fault>) -> Self {
+        let kinds: BTreeSet<_> = faults
+            .into_iter()
+            .filter(|it| !it.is_end())
+            .map(|it| it.kind().family)
+            .collect();
         let family = |kind: &&str| {
             let named = kind.parse::<Self>().ok().and_then(|it| it.families().pop());
             named.or_else(|| all_families().find(|family| family.strikes.contains(kind)))
@@ -309,7 +303,7 @@ impl Selection {
                 // A late copy does harm only together with other faults. So this family is added to a subset of the
                 // others.
                 let (late, others): (Vec<&Family>, Vec<&Family>) =
-                    possible().partition(|family| family.name == LATE.name);
+                    possible().partition(|family| family.name == late::FAMILY.name);
                 let late = late.into_iter().filter(|family| {
                     Draw::keyed(swarm, Domain::Swarm, key(family), 0).below(2) == 0
                 });

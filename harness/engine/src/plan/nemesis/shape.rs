@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, NodeSet};
 
-use super::fault::{Fault, targets_mut};
+use super::fault::Fault;
 use super::grudge::Grudge;
 
 #[doc(hidden)]
@@ -31,7 +31,7 @@ impl Shape {
         if let Fault::Partition(grudge) = fault {
             return Self::of_partition(grudge, nodes);
         }
-        let Some(targets) = targets_mut(&mut fault.clone()).cloned() else {
+        let Some(targets) = fault.nodes().cloned() else {
             return Vec::new();
         };
 

@@ -49,7 +49,7 @@ impl Cluster {
             Fault::Pause { nodes } => paused.extend(nodes),
             Fault::Resume { nodes } => paused.retain(|node| !nodes.contains(node)),
             _ => {
-                let kind = fault.kind();
+                let kind = fault.name();
                 self.lasting.retain(|fault| !ENDS.contains(&(fault, kind)));
                 let begins = ENDS.iter().any(|(fault, _)| *fault == kind);
                 self.lasting.extend(begins.then_some(kind));
@@ -81,7 +81,7 @@ fn run(mut nemesis: Nemesis, count: usize, end_us: u64) -> Vec<(u64, Fault)> {
     };
     let mut faults = Vec::new();
     while cluster.context.time_us < end_us {
-        match nemesis.next(&cluster.context) {
+        match nemesis.poll(&cluster.context) {
             NextFault::Inject(fault) => {
                 cluster.inject(&fault);
                 faults.push((cluster.context.time_us, fault));
@@ -94,14 +94,14 @@ fn run(mut nemesis: Nemesis, count: usize, end_us: u64) -> Vec<(u64, Fault)> {
         }
     }
 
-    for fault in nemesis.heal(&cluster.context) {
+    for fault in nemesis.end_all(&cluster.context) {
         cluster.inject(&fault);
         faults.push((end_us, fault));
     }
     let NemesisContext { up, paused, .. } = &cluster.context;
     let is_well = up.len() == count && paused.is_empty() && cluster.lasting.is_empty();
     assert!(is_well, "{cluster:?}");
-    assert_eq!(nemesis.next(&cluster.context), NextFault::Wait(None));
+    assert_eq!(nemesis.poll(&cluster.context), NextFault::Wait(None));
     faults
 }
 
@@ -137,7 +137,7 @@ fn what_one_family_does_does_not_depend_on_the_others() {
 fn swarms_differ_and_lack_faults() {
     let subset = |seed| -> BTreeSet<_> {
         let faults = run(nemesis("swarm", seed), 5, 10_000_000);
-        faults.iter().map(|(_, fault)| fault.kind()).collect()
+        faults.iter().map(|(_, fault)| fault.name()).collect()
     };
     let subsets: BTreeSet<_> = (0..200).map(subset).collect();
     assert!(!subsets.contains(&BTreeSet::new()));
@@ -341,7 +341,7 @@ fn some_nodes_stay_down() {
             context: context.clone(),
             lasting: BTreeSet::new(),
         };
-        let faults = nemesis.heal(context);
+        let faults = nemesis.end_all(context);
         faults.iter().for_each(|fault| cluster.inject(fault));
         cluster.context.up
     };

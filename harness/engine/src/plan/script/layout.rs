@@ -83,7 +83,7 @@ impl Layout {
         for (_, fault) in &mut script.faults {
             if let Fault::Partition(grudge) = fault {
                 *grudge = Grudge::between(&new, |at, from| grudge.drops(old[at], old[from]));
-            } else if let Some(nodes) = super::targets_mut(fault) {
+            } else if let Some(nodes) = fault.nodes_mut() {
                 *nodes = nodes.iter().copied().map(find).collect::<Result<_, _>>()?;
             }
         }

@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 
 use tribunal_histories::NodeId;
 
-use super::{Hold, Script, ScriptedOperation, nodes_of, targets_mut};
+use super::{Hold, Script, ScriptedOperation, nodes_of};
 use crate::plan::affinity::Affinity;
+use crate::plan::nemesis::recorded::HOLD;
 use crate::plan::nemesis::{Fault, Grudge};
 
 /// The longest delay with which an aimed fault may have been injected.
@@ -75,18 +76,15 @@ impl Part {
         let Self::Fault(events, _) = self else {
             return false;
         };
-        matches!(
-            events[0].2,
-            Fault::Kill { .. } | Fault::DiskFull { .. } | Fault::Own { .. }
-        )
+        events[0].2.kind().needs_recovery
     }
 
     /// Returns the kind of a fault or a hold.
     pub(crate) fn fault_kind(&self) -> Option<&'static str> {
         match self {
             Self::Operation(_) => None,
-            Self::Fault(events, _) => Some(events[0].2.kind()),
-            Self::Hold(_) => Some("hold"),
+            Self::Fault(events, _) => Some(events[0].2.name()),
+            Self::Hold(_) => Some(HOLD),
         }
     }
 
@@ -145,7 +143,7 @@ fn rename(fault: &mut Fault, names: &[NodeId]) {
     if let Fault::Partition(grudge) = fault {
         let node = NodeId::from_index;
         *grudge = Grudge::between(names, |at, from| grudge.drops(node(at), node(from)));
-    } else if let Some(nodes) = targets_mut(fault) {
+    } else if let Some(nodes) = fault.nodes_mut() {
         *nodes = BTreeSet::from_iter(nodes.iter().map(|node| names[node.index()]));
     }
 }

@@ -140,16 +140,13 @@ impl CoverageWatch {
     /// continued (`is_waited_for`), the fault was long enough.
     pub(crate) fn fault(&mut self, now_us: u64, fault: &Fault, nodes: usize, is_waited_for: bool) {
         let long_us = if is_waited_for { 0 } else { LONG_US };
-        let kind = fault.kind();
+        let kind = fault.name();
         self.coverage.faults.entry(kind).or_default().count += 1;
 
-        match fault {
-            // A new partition replaces the old one, which therefore ends.
-            Fault::Partition(_) | Fault::Heal => self.end(now_us, long_us, "partition", None),
-            Fault::Restart { nodes } => self.end(now_us, long_us, "kill", Some(nodes)),
-            Fault::OwnOver { fault } => self.end(now_us, long_us, fault.name, None),
-            Fault::Resume { nodes } => self.end(now_us, long_us, "pause", Some(nodes)),
-            _ => {}
+        // A new partition replaces the old one, which therefore ends.
+        let ends_outage = fault.is_end() && fault.kind().outage.is_some();
+        if ends_outage || matches!(fault, Fault::Partition(_) | Fault::ServerEnd(_)) {
+            self.end(now_us, long_us, fault.kind().name, fault.nodes());
         }
 
         let mut absent = fault.absent(nodes, self.spares);

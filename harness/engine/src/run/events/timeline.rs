@@ -14,13 +14,11 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::History;
 
 use super::odds::Odds;
+use crate::plan::nemesis::{Fault, NodeNames};
 use crate::stored::Version;
 
 /// The newest format version of a stored [`Timeline`].
 pub const TIMELINE_VERSION: u32 = 1;
-
-/// The function of a kill in a history.
-const KILL: &str = "kill";
 
 /// The events of a run of real programs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -185,16 +183,23 @@ impl Timeline {
 
     /// Returns the kills among the events, each as its index and the lane of a victim.
     pub fn kills(&self, history: &History) -> Vec<(usize, usize)> {
+        let names = match self.lanes.first() {
+            Some(first) if first == "n0" => NodeNames::FromZero,
+            _ => NodeNames::FromOne,
+        };
+
         let mut kills = Vec::new();
         for (index, event) in self.events.iter().enumerate() {
-            let record = event.position.and_then(|it| history.events().get(it));
             if event.kind == Kind::Fault
-                && record.is_some_and(|it| history.function(it.function) == KILL)
+                && let Some(position) = event.position.filter(|it| *it < history.len())
+                && let Some(Fault::Kill { nodes, .. }) =
+                    Fault::of_event(&history.record(position), names)
             {
-                // A history has the victims only in the description of the fault.
-                let words: Vec<_> = event.text.split([' ', ',']).collect();
-                let victims = (0..self.nodes).filter(|node| words.contains(&self.id(*node)));
-                kills.extend(victims.map(|node| (index, node)));
+                let lanes = nodes
+                    .iter()
+                    .map(|node| node.index())
+                    .filter(|lane| *lane < self.nodes);
+                kills.extend(lanes.map(|lane| (index, lane)));
             }
         }
         kills
@@ -247,7 +252,7 @@ mod tests {
 
     use super::*;
     use crate::judge::history_of;
-    use crate::plan::nemesis::{DiskLoss, Fault};
+    use crate::plan::nemesis::DiskLoss;
     use crate::run::system::RunLog;
 
     #[test]
@@ -296,7 +301,7 @@ mod tests {
             loss: DiskLoss::Nothing,
         };
         for fault in [Fault::Pause { nodes: nodes() }, kill] {
-            log.fault(&fault);
+            log.record(&fault);
             timeline.events.push(Event {
                 kind: Kind::Fault,
                 text: fault.to_string(),

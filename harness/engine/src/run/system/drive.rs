@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::generator::{Generator, Invocation};
-use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress};
+use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress, released};
 use crate::plan::workload;
 use crate::run::coverage::Coverage;
 use crate::run::orchestrator::{Ask, Orchestrated, Orchestrator};
-use crate::run::system::{CannotInject, Completion, SystemUnderTest, inject};
+use crate::run::system::{CannotInject, Completion, SystemUnderTest};
 use crate::util::log;
 
 /// The clients and the nemesis of a run.
@@ -182,9 +182,18 @@ impl Orchestrated for AuditDriver<'_> {
         self.subject.admit(fault)
     }
 
-    fn inject(&mut self, fault: Fault) -> Result<bool, CannotInject> {
-        self.subject.ledger().fault(&fault);
-        inject(self.subject, &fault).map(|()| true)
+    fn inject(&mut self, fault: released::Fault) -> Result<bool, CannotInject> {
+        self.apply(fault.into())
+    }
+
+    fn apply(&mut self, fault: Fault) -> Result<bool, CannotInject> {
+        self.subject.ledger().record(&fault);
+        match fault.inject(self.subject) {
+            Some(()) => Ok(true),
+            None => Err(CannotInject {
+                fault: fault.into(),
+            }),
+        }
     }
 
     fn healed(&mut self) {

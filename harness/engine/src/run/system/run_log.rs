@@ -1,11 +1,12 @@
 //! The log of an audit. It records the clients' events, the faults, and the steps in between.
 
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
 
 use crate::plan::generator::Call;
-use crate::plan::nemesis::{Fault, NodeNames};
+use crate::plan::nemesis::{Fault, NodeNames, recorded, released};
 use crate::plan::script::Hold;
 
 /// Everything that happened, in order.
@@ -22,6 +23,8 @@ pub struct RunLog {
     events: Vec<EventRecord>,
     /// The faults, each with its time in microseconds.
     faults: Vec<(u64, Fault)>,
+    /// A cache of the same faults as their released type.
+    released_faults: OnceLock<Vec<(u64, released::Fault)>>,
     holds: Vec<Hold>,
     healed_us: u64,
     /// The steps and events, if they are recorded.
@@ -70,16 +73,21 @@ impl RunLog {
     }
 
     /// Adds what the nemesis does. This is for people who read the history, because the effects are in the steps.
-    pub fn fault(&mut self, fault: &Fault) {
+    pub fn fault(&mut self, fault: &released::Fault) {
+        self.record(&fault.clone().into());
+    }
+
+    /// Like [`fault`](Self::fault), for the engine's type.
+    #[doc(hidden)]
+    pub fn record(&mut self, fault: &Fault) {
         let text = fault.describe(self.node_names);
         #[expect(deprecated, reason = "the field keeps working")]
-        let what = Value::text(&self.named.map_or(text.clone(), |rewrite| rewrite(&text)));
-        let (nemesis, kind) = (Process::Nemesis, fault.kind());
-        let mut event = EventRecord::new(nemesis, Kind::Info, kind, Value::Nil, what);
-        event.time_ns = self.now_ns;
-        self.events.push(event);
+        let text = self.named.map_or(text.clone(), |rewrite| rewrite(&text));
+        self.note(fault.name(), &text, recorded::fault_fields(fault));
+
         let now_us = self.now_ns.unwrap_or_default() / 1_000;
         self.faults.push((now_us, fault.clone()));
+        self.released_faults.take();
     }
 
     /// Extends the text of the last fault of a kind by what it has done.
@@ -98,23 +106,23 @@ impl RunLog {
     #[doc(hidden)]
     pub fn hold(&mut self, hold: Hold, text: &str) {
         if hold.thread_us + hold.connection_us > 0 {
-            self.note("hold", text);
+            self.note(recorded::HOLD, text, recorded::hold_fields(hold.node));
         }
         self.holds.push(hold);
     }
 
     /// The kind of the events that say what the audit has done or seen as the cluster's operator.
     #[doc(hidden)]
-    pub const OPERATOR: &str = "operator";
+    pub const OPERATOR: &str = recorded::OPERATOR;
 
     /// Adds such an event.
     #[doc(hidden)]
     pub fn operator(&mut self, text: &str) {
-        self.note(Self::OPERATOR, text);
+        self.note(Self::OPERATOR, text, Value::Nil);
     }
 
-    /// Adds an event of the nemesis that is not a fault.
-    fn note(&mut self, kind: &str, text: &str) {
+    /// Adds an event of the nemesis.
+    fn note(&mut self, kind: &str, text: &str, extra: Value) {
         let mut event = EventRecord::new(
             Process::Nemesis,
             Kind::Info,
@@ -122,7 +130,7 @@ impl RunLog {
             Value::Nil,
             Value::text(text),
         );
-        event.time_ns = self.now_ns;
+        (event.time_ns, event.extra) = (self.now_ns, extra);
         self.events.push(event);
     }
 
@@ -159,7 +167,18 @@ impl RunLog {
     }
 
     /// Returns the faults so far and the events that ended them, each with its time in microseconds.
-    pub fn faults(&self) -> &[(u64, Fault)] {
+    pub fn faults(&self) -> &[(u64, released::Fault)] {
+        self.released_faults.get_or_init(|| {
+            self.faults
+                .iter()
+                .map(|it| (it.0, it.1.clone().into()))
+                .collect()
+        })
+    }
+
+    /// Like [`faults`](Self::faults), as the engine's type.
+    #[doc(hidden)]
+    pub fn injected(&self) -> &[(u64, Fault)] {
         &self.faults
     }
 

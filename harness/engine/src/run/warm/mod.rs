@@ -361,7 +361,7 @@ impl WarmRun {
             |_: &mut Fault| now_us >= self.lag_ends_us || self.awaits_work && has_work_begun();
         if let Some(end) = self.warm_up.end_of_lag.take_if(is_due) {
             self.lag_ends_us = now_us;
-            nemesis.add_round(vec![(now_us + 1, end)]);
+            nemesis.schedule(vec![(now_us + 1, end)]);
             self.load.lock().set_pace(self.pace.0, self.pace.1);
         }
     }
@@ -396,7 +396,7 @@ impl WarmRun {
             .take_if(|_| !may_hang && load.end_us <= now_us + 60_000)
         {
             let nodes = NodeId::all(context.nodes).collect();
-            nemesis.add_round(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);
+            nemesis.schedule(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);
         }
 
         let absent = absent.into_iter().collect();

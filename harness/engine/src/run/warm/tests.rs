@@ -71,7 +71,7 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
     loop {
         context.time_us += 1_000;
         let now_us = context.time_us;
-        while let NextFault::Inject(fault) = nemesis.next(&context) {
+        while let NextFault::Inject(fault) = nemesis.poll(&context) {
             faults.push(fault.to_string());
             match &fault {
                 Fault::Partition(_) if fault.absent(3, Default::default()).contains(&NodeId(1)) => {

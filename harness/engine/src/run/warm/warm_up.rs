@@ -151,7 +151,7 @@ impl WarmUp {
                 self.profile.idle_waits_per_s =
                     sensors.waits().saturating_sub(current.waits) * 1_000_000 / idle_us;
             }
-            nemesis.add_round(Vec::from_iter(
+            nemesis.schedule(Vec::from_iter(
                 current.remedy.map(|it| (context.time_us + DELAY_US, it)),
             ));
         }
@@ -194,7 +194,7 @@ impl WarmUp {
 
                 victim = leader;
                 let (fault, end) = self.outage(victim, &["partition", "pause", "kill"])?;
-                nemesis.add_round(vec![(began_us, fault)]);
+                nemesis.schedule(vec![(began_us, fault)]);
                 (remedy, limit_us) = (Some(end), faults.longest_us.min(faults.end_us));
                 load.set_pace(gap_us, 1_000_000);
                 load.rest(victim);
@@ -202,14 +202,14 @@ impl WarmUp {
             }
             Stage::Recover => {
                 let (kill, restart) = self.outage(victim, &["kill"])?;
-                nemesis.add_round(vec![(began_us, kill), (began_us + DELAY_US, restart)]);
+                nemesis.schedule(vec![(began_us, kill), (began_us + DELAY_US, restart)]);
                 limit_us += 2 * self.options.start_us;
             }
             Stage::Change(change) => {
                 if change.is_addition() {
                     victim = nemesis.members.spares.iter().last()?;
                 }
-                nemesis.add_round(vec![(began_us, change.at(NodeSet::of(victim)))]);
+                nemesis.schedule(vec![(began_us, change.at(NodeSet::of(victim)))]);
                 limit_us *= 2;
             }
             Stage::Idle | Stage::AwaitMinute => {
@@ -231,7 +231,7 @@ impl WarmUp {
             Stage::Lag => {
                 // Messages wait in the connections of a node that is only cut off, so it may catch up from those.
                 let (fault, end) = self.outage(victim, &["kill", "partition", "pause"])?;
-                nemesis.add_round(vec![(began_us, fault)]);
+                nemesis.schedule(vec![(began_us, fault)]);
                 self.end_of_lag = Some(end);
                 load.rest(victim);
                 let period = self.rare_work.period();

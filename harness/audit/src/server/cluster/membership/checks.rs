@@ -208,7 +208,11 @@ impl Cluster {
             happened(Effect::MembersAdded),
             happened(Effect::MembersRemoved),
         );
-        for kind in MemberChange::ALL {
+        for kind in [
+            MemberChange::Add,
+            MemberChange::AddEmpty,
+            MemberChange::Remove,
+        ] {
             let left = if kind.is_addition() {
                 &mut added
             } else {

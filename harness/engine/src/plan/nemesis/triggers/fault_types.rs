@@ -3,47 +3,13 @@
 //! For example, `--faults partition,kill:one` on three nodes has five types for `partition`: a node is isolated, receives
 //! nothing, sends nothing, loses one link, or has a connection held. `kill:one` is one type.
 
-use super::allowed::{AllowedFamily, AllowedFaults};
+use super::allowed::AllowedFaults;
 use crate::plan::ablation::Technique;
-use crate::plan::nemesis::family::{Family, PlanRound, Variant};
-use crate::plan::nemesis::member_change::MEMBERSHIP;
-use crate::plan::nemesis::own::STOP;
+use crate::plan::nemesis::actions::Actions;
+pub(super) use crate::plan::nemesis::actions::{Action, Kind};
+use crate::plan::nemesis::family::Family;
+use crate::plan::nemesis::fault_kind::OutageKind;
 use crate::plan::nemesis::shape::Shape;
-
-/// A group of faults with a similar effect. It keeps its share of a run, however many families belong to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Partition,
-    Pause,
-    /// Kills, power failures and graceful stops.
-    Crash,
-    HeldThread,
-    HeldConnection,
-    /// Full, failing and corrupted disks.
-    DiskError,
-    /// Disturbed packets, wrong clocks and slow disks.
-    Noise,
-    /// Changes of members, and the user's own faults.
-    Operator,
-}
-
-/// The way in which a round is planned.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Action {
-    Cut(Shape),
-    Kill(Shape),
-    PowerFailure(Shape),
-    /// A pause after which the node runs again before its network does, as a frozen machine may.
-    Freeze,
-    /// A node is isolated, and the members on one side are removed.
-    Evict,
-    /// Any other family that can hit given nodes.
-    Aimed(Shape),
-    /// A variant that picks its nodes itself.
-    Variant(&'static Variant),
-    /// The trigger itself holds a thread or a connection.
-    Hold,
-}
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FaultType {
@@ -53,22 +19,6 @@ pub(super) struct FaultType {
     /// Its share among the types of its kind.
     pub(super) weight: u32,
 }
-
-/// The shapes of partitions and of kills, with their weights.
-const CUTS: [(Shape, u32); 5] = [
-    (Shape::One, 5),
-    (Shape::Outgoing, 4),
-    (Shape::Incoming, 3),
-    (Shape::Halves, 4),
-    (Shape::Partial, 2),
-];
-const KILLS: [(Shape, u32); 3] = [(Shape::One, 6), (Shape::Several, 1), (Shape::All, 3)];
-/// A power failure finds most of what a kill does, and more.
-const POWER_FAILURES: [(Shape, u32); 3] = [(Shape::One, 12), (Shape::Several, 2), (Shape::All, 5)];
-
-/// The weight that the variants of any other family share.
-const FAMILY_WEIGHT: u32 = 6;
-const ONE_NODE: [(Shape, u32); 1] = [(Shape::One, FAMILY_WEIGHT)];
 
 impl FaultType {
     pub(super) fn shape(&self) -> Option<Shape> {
@@ -97,8 +47,15 @@ impl AllowedFaults {
     /// Lists the types of all selected families.
     pub(super) fn fault_types(&self) -> Vec<FaultType> {
         let mut types = Vec::new();
-        for allowed @ (family, _) in &self.families {
-            let actions = Self::actions_of(allowed).into_iter();
+        for (family, variants) in &self.families {
+            let mut actions = Actions {
+                family,
+                variants,
+                list: Vec::new(),
+            };
+            family.add_actions(&mut actions);
+
+            let actions = actions.list.into_iter();
             types.extend(actions.map(|(kind, action, weight)| FaultType {
                 family,
                 kind,
@@ -124,54 +81,15 @@ impl AllowedFaults {
         types.map(|it| (name(&it), it.shape())).collect()
     }
 
-    fn actions_of((family, variants): &AllowedFamily) -> Vec<(Kind, Action, u32)> {
-        let kind = kind_of(family);
-        let shaped = |shapes: &[(Shape, u32)], action: fn(Shape) -> Action| {
-            Vec::from_iter(
-                shapes
-                    .iter()
-                    .map(|(shape, weight)| (kind, action(*shape), *weight)),
-            )
+    /// Lists the kinds of outage that the search can cause.
+    pub(crate) fn outage_kinds(&self) -> Vec<OutageKind> {
+        let outage = |it: FaultType| match it.kind {
+            Kind::Crash => Some(OutageKind::Crash),
+            Kind::Partition => Some(OutageKind::Partition),
+            Kind::Pause => Some(OutageKind::Pause),
+            _ => None,
         };
-        let share = FAMILY_WEIGHT.div_ceil(variants.len() as u32);
-        let each_variant = variants.iter().map(|it| (kind, Action::Variant(it), share));
-        let held_connection = (Kind::HeldConnection, Action::Hold, 1);
-
-        let mut actions = Vec::new();
-        match family.name {
-            _ if matches!(variants[0].plan, PlanRound::Rolling(..)) => {}
-            _ if family.is_user_defined() => actions.extend(each_variant),
-            "partition" => actions = [shaped(&CUTS, Action::Cut), vec![held_connection]].concat(),
-            "packet" => actions.extend(each_variant.chain([held_connection])),
-            "kill" => actions = shaped(&KILLS, Action::Kill),
-            "partition:one" => actions = shaped(&ONE_NODE, Action::Cut),
-            "kill:one" => actions = shaped(&ONE_NODE, Action::Kill),
-            "pause:one" => actions = shaped(&ONE_NODE, Action::Aimed),
-            MEMBERSHIP => {
-                actions.extend(each_variant.chain([(kind, Action::Evict, FAMILY_WEIGHT)]))
-            }
-            STOP => actions = shaped(&[(Shape::One, 8), (Shape::All, 2)], Action::Aimed),
-            "pause" => {
-                actions = shaped(&[(Shape::One, 4), (Shape::All, 1)], Action::Aimed);
-                actions.extend([
-                    (kind, Action::Freeze, 10),
-                    (Kind::HeldThread, Action::Hold, 1),
-                ]);
-            }
-            _ if family.base_name() == "disk" => {
-                let slow = variants.iter().filter(|it| it.name == "slow");
-                actions.extend(slow.map(|it| (Kind::Noise, Action::Variant(it), FAMILY_WEIGHT)));
-                if actions.len() < variants.len() {
-                    actions.extend(shaped(&POWER_FAILURES, Action::PowerFailure));
-                }
-            }
-            // The other nodes repair what one has failed to write.
-            name if kind == Kind::DiskError && family.can_hit_all() && !name.contains(':') => {
-                actions = shaped(&[(Shape::One, 3), (Shape::All, 3)], Action::Aimed);
-            }
-            _ => actions.extend(each_variant),
-        }
-        actions
+        self.fault_types().into_iter().filter_map(outage).collect()
     }
 
     fn is_possible(&self, fault: &FaultType) -> bool {
@@ -188,16 +106,5 @@ impl AllowedFaults {
             (_, Some(Shape::Partial)) => nodes > 2,
             (_, Some(Shape::Halves)) => nodes > 3,
         }
-    }
-}
-
-fn kind_of(family: &Family) -> Kind {
-    match family.base_name() {
-        _ if family.is_from_file() => Kind::Operator,
-        _ if family.is_disk_error() => Kind::DiskError,
-        "partition" => Kind::Partition,
-        "pause" => Kind::Pause,
-        "kill" | "disk" | STOP => Kind::Crash,
-        _ => Kind::Noise,
     }
 }

@@ -11,7 +11,6 @@ use tribunal_histories::NodeId;
 use super::allowed::AllowedFaults;
 use crate::plan::nemesis::family::Plan;
 use crate::plan::nemesis::fault::Fault;
-use crate::plan::nemesis::own::STOP;
 
 /// Two outages count as one if the time between them is less than the limit divided by this.
 const GAP_DIVISOR: u64 = 16;
@@ -70,7 +69,7 @@ fn victims(fault: &Fault, allowed: &AllowedFaults) -> BTreeSet<NodeId> {
         Fault::Partition(grudge) if absent.is_empty() => {
             grudge.links().flat_map(<[_; 2]>::from).collect()
         }
-        Fault::Own { nodes, .. } if fault.kind() == STOP => nodes.clone(),
+        Fault::Server { nodes, .. } if fault.kind().outage.is_some() => nodes.clone(),
         _ => absent,
     }
 }

@@ -177,8 +177,8 @@ impl OverlappingLanes {
             );
             let nodes = [node].into();
             self.upgrades.push(vec![
-                (at_us, Fault::Own { fault, nodes }),
-                (at_us + down_us, Fault::OwnOver { fault }),
+                (at_us, fault.at(nodes)),
+                (at_us + down_us, Fault::ServerEnd(fault)),
             ]);
         }
     }

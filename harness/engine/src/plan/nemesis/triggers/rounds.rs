@@ -11,9 +11,9 @@ use super::profiles::CLOCK_JUMP_PPM;
 use super::victim::QUICK_RESTART_US;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant, delayed};
-use crate::plan::nemesis::fault::{DiskLoss, Fault, targets_mut};
+use crate::plan::nemesis::fault::{DiskLoss, Fault};
+use crate::plan::nemesis::faults::membership::evict;
 use crate::plan::nemesis::grudge::Grudge;
-use crate::plan::nemesis::membership::evict;
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
 
@@ -135,7 +135,7 @@ impl Round<'_> {
     fn aimed(&mut self, family: &Family, shape: Shape) -> Plan {
         let targets = self.targets(shape);
         let mut plan = self.variant(&family.variants[0]);
-        for nodes in plan.iter_mut().filter_map(|it| targets_mut(&mut it.1)) {
+        for nodes in plan.iter_mut().filter_map(|it| it.1.nodes_mut()) {
             *nodes = targets.iter().collect();
         }
         plan

@@ -7,7 +7,7 @@ use tribunal_histories::{NodeId, NodeSet};
 use super::*;
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::{
-    DiskLoss, Family, Fault, Nemesis, NemesisContext, NextFault, Selection, Shape, targets_mut,
+    DiskLoss, Family, Fault, Nemesis, NemesisContext, NextFault, Selection, Shape,
 };
 use crate::run::fault_coverage::{FaultCoverage, longest_outage_us};
 
@@ -60,10 +60,10 @@ fn run(allowed: &AllowedFaults, seed: u64) -> Vec<(u64, Fault)> {
     while context.time_us < 2 * allowed.end_us + allowed.timers.extension_us {
         nemesis.note_success(context.time_us, true);
         for trigger in nemesis.plan_ahead(&context) {
-            nemesis.fire(Trigger::Call(call(trigger)), &context);
+            nemesis.trigger(Trigger::Call(call(trigger)), &context);
         }
 
-        while let NextFault::Inject(fault) = nemesis.next(&context) {
+        while let NextFault::Inject(fault) = nemesis.poll(&context) {
             match &fault {
                 Fault::Kill { nodes, .. } => {
                     context.up = &context.up - nodes;
@@ -175,7 +175,7 @@ fn each_named_family_occurs_in_each_run() {
         ..allowed("kill,partition,pause,clock,packet", 3)
     };
     for seed in 0..32 {
-        let selection = Selection::of_faults(run(&allowed, seed).iter().map(|it| &it.1));
+        let selection = Selection::for_faults(run(&allowed, seed).iter().map(|it| &it.1));
         assert_eq!(
             selection.families().len(),
             5,
@@ -226,7 +226,7 @@ fn long_outages_hit_one_service_after_another() {
     for (node, seed) in NodeId::all(3).zip(seeds(&allowed, Technique::Timers)) {
         let targets = run(&allowed, seed)
             .into_iter()
-            .flat_map(|mut it| targets_mut(&mut it.1).unwrap().clone());
+            .flat_map(|mut it| it.1.nodes_mut().unwrap().clone());
         assert_eq!(BTreeSet::from_iter(targets), [node].into());
     }
 }

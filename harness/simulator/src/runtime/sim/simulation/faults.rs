@@ -5,7 +5,7 @@ use std::convert::Infallible;
 
 use tribunal_engine::plan::generator::Invocation;
 use tribunal_engine::plan::nemesis::{
-    DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress,
+    DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress, released,
 };
 use tribunal_engine::run::orchestrator::{Orchestrated, Orchestrator};
 use tribunal_histories::{NodeId, Role};
@@ -73,7 +73,11 @@ impl Orchestrated for Simulation {
         }
     }
 
-    fn inject(&mut self, fault: Fault) -> Result<bool, Infallible> {
+    fn inject(&mut self, fault: released::Fault) -> Result<bool, Infallible> {
+        self.apply(fault.into())
+    }
+
+    fn apply(&mut self, fault: Fault) -> Result<bool, Infallible> {
         let all = NodeId::all(self.sim_nodes.len()).collect();
         let now_ns = self.queue.now_ns();
         let is_step = matches!(
@@ -119,7 +123,7 @@ impl Orchestrated for Simulation {
             // Simulated disks never fill up.
             Fault::DiskFull { .. } | Fault::DiskSpace => {}
             // Only audits have programs for them, so no nemesis of a simulation plans any.
-            Fault::Own { .. } | Fault::OwnOver { .. } => {}
+            Fault::Server { .. } | Fault::ServerEnd(_) => {}
         }
         Ok(true)
     }

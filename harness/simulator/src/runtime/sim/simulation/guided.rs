@@ -49,7 +49,7 @@ impl Simulation {
             let context = self.nemesis_context();
             self.orchestrator
                 .nemesis
-                .fire(Trigger::Step(node), &context);
+                .trigger(Trigger::Step(node), &context);
             self.queue.push(0, SimEvent::NextFault);
         }
     }

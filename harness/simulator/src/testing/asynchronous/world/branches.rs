@@ -37,7 +37,7 @@ impl Features {
     ) {
         let faults = script.faults.iter().rev().take(2);
         let feature = faults.fold(Digest::default().then(&outcome), |digest, it| {
-            digest.then(it.1.kind())
+            digest.then(it.1.name())
         });
         for feature in state.into_iter().chain([feature]) {
             self.0.entry(feature.0).or_insert(now_us);

@@ -27,7 +27,7 @@ pub(super) async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
     let (world, handle) = (&world, &handle);
     let plan = &world.plan;
     let mut nemesis = match &world.rerun {
-        Some(rerun) => Nemesis::scripted(rerun.script.faults.clone()),
+        Some(rerun) => Nemesis::from_script(rerun.script.faults.clone()),
         None => plan.nemesis(world.seed).expect("the plan was checked"),
     };
     let mut hosts = Hosts::start(world, handle);
@@ -46,7 +46,7 @@ pub(super) async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
         }
         nemesis.plan_ahead(&context);
 
-        match nemesis.next(&context) {
+        match nemesis.poll(&context) {
             NextFault::Inject(fault) => hosts.inject(fault),
             NextFault::Wait(until_us) => {
                 let tick_us = now_us() + TICK.as_micros() as u64;
@@ -54,7 +54,7 @@ pub(super) async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
             }
         }
     }
-    for fault in nemesis.heal(&hosts.context()) {
+    for fault in nemesis.end_all(&hosts.context()) {
         hosts.inject(fault);
     }
 
@@ -179,7 +179,7 @@ impl<'a, S: Spec> Hosts<'a, S> {
         }
 
         if has_effect {
-            self.world.recorder.note(fault.kind(), &fault.to_string());
+            self.world.recorder.note(fault.name(), &fault.to_string());
             self.world.mark();
             self.world.log().script.faults.push((now_us(), fault));
         }

@@ -5,10 +5,11 @@ use std::time::Duration;
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Spec, Verdict};
 use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
+use tribunal_engine::plan::nemesis::recorded::fault_fields;
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::subject::Observed;
 use tribunal_engine::util::deadline::Deadline;
-use tribunal_histories::{BuildOptions, Digest, EventRecord, History, ProcessReuse};
+use tribunal_histories::{BuildOptions, Digest, EventRecord, History, Process, ProcessReuse};
 
 use super::{Log, World};
 use crate::run::exercised;
@@ -45,7 +46,7 @@ impl<S: Spec> World<S> {
             outcomes
                 .faults
                 .faults
-                .entry(fault.kind())
+                .entry(fault.name())
                 .or_default()
                 .count += 1;
         }
@@ -72,6 +73,17 @@ impl<S: Spec> World<S> {
         for (event, at_us) in records.iter_mut().zip(&self.log().times_us) {
             event.time_ns = Some(at_us * 1_000);
         }
+
+        let faults = self.log().script.faults.clone();
+        let mut notes = records
+            .iter_mut()
+            .filter(|it| it.process == Process::Nemesis);
+        for (_, fault) in &faults {
+            if let Some(event) = notes.find(|it| &*it.function == fault.name()) {
+                event.extra = fault_fields(fault);
+            }
+        }
+
         let options = BuildOptions {
             process_reuse: ProcessReuse::Allow,
             ..BuildOptions::default()

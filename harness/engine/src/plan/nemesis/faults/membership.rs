@@ -1,4 +1,4 @@
-//! The rounds of the fault `membership`.
+//! Changes of members. A change has no end, but a later one may undo it.
 //!
 //! For example, n1 to n3 are members and n4 is a spare. A round of `replace` is `add member n4`, and a second later
 //! `remove member n2`. These are only requests: the runtime finds out whether they take effect.
@@ -6,15 +6,22 @@
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeSet;
 
-use super::families::PRIMARIES;
-use super::family::{Family, Plan, PlanRound, RoundContext, Variant};
-use super::fault::{Capability, Fault};
-use super::member_change::{MEMBERSHIP, MemberChange};
-use super::own_fault::OwnFault;
+use super::Package;
+use crate::judge::evidence::Effect;
+use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
+use crate::plan::nemesis::added::add;
+use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::family::{Family, Plan, PlanRound, RoundContext, Variant};
+use crate::plan::nemesis::fault::{Capability, Fault, MemberChange, ServerFault};
+use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::targets::PRIMARIES;
 
-pub(super) static FAMILY: Family = Family {
+pub const MEMBERSHIP: &str = "membership";
+
+pub(in crate::plan::nemesis) static FAMILY: Family = Family {
     name: MEMBERSHIP,
-    about: "",
+    about: "Adds, removes and replaces members as [membership] describes, while other faults go on. Finds overlapping \
+            changes, forgotten configurations, and removed leaders that keep answering. Only for servers.",
     needs: &[Capability::Own],
     strikes: &[
         MemberChange::Add.kind(),
@@ -91,12 +98,22 @@ fn some(candidates: NodeSet, count: usize, draw: &mut Draw) -> NodeSet {
 }
 
 impl MemberChange {
+    /// Returns the kind of its events in a history. No subject file can define a fault with such a name.
+    pub const fn kind(self) -> &'static str {
+        match self {
+            Self::Add => "add member",
+            Self::AddEmpty => "add empty member",
+            Self::Remove => "remove member",
+        }
+    }
+
+    pub fn is_addition(self) -> bool {
+        self != Self::Remove
+    }
+
     /// Returns the fault that makes this change at some nodes.
     pub fn at(self, nodes: NodeSet) -> Fault {
-        Fault::Own {
-            fault: OwnFault::named(self.kind()),
-            nodes: nodes.iter().collect(),
-        }
+        ServerFault::Members(self).at(nodes.iter().collect())
     }
 }
 
@@ -119,8 +136,43 @@ fn add_first(round: &mut RoundContext<'_>, joining: NodeSet, leaving: NodeSet) -
 }
 
 /// Removes members for a while.
-pub(super) fn evict(nodes: NodeSet, duration_us: u64, draw: &mut Draw) -> Plan {
+pub(in crate::plan::nemesis) fn evict(nodes: NodeSet, duration_us: u64, draw: &mut Draw) -> Plan {
     exchange(nodes, nodes, duration_us, draw)
+}
+
+#[doc(hidden)]
+pub fn add_membership_family() {
+    add(&FAMILY);
+}
+
+impl Package for MemberChange {
+    fn family(&self) -> &'static Family {
+        &FAMILY
+    }
+
+    fn kind(&self, _: &Fault) -> FaultKind {
+        let effect = if self.is_addition() {
+            Effect::MembersAdded
+        } else {
+            Effect::MembersRemoved
+        };
+        FaultKind {
+            family: MEMBERSHIP,
+            needs_recovery: true,
+            evidence: Some(effect),
+            ..FaultKind::named(Self::kind(*self))
+        }
+    }
+
+    /// A node can join or leave while it is down.
+    fn restrict(&self, _: &mut Fault, _: &NemesisContext) {}
+
+    fn add_actions(&self, actions: &mut Actions<'_>) {
+        actions.add_variants(Kind::Operator);
+        if actions.selected_variant().is_none() {
+            actions.add(Kind::Operator, Action::Evict, FAMILY_WEIGHT);
+        }
+    }
 }
 
 #[cfg(test)]

@@ -1,0 +1,139 @@
+//! Power failures, which lose unsynced writes, and slow disks.
+
+use std::collections::BTreeSet;
+
+use super::kill::{Kills, RESTART, crash};
+use super::{DELAY_CAUSE, Package};
+use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
+use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
+use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::node_names::NodeNames;
+use crate::plan::nemesis::shape::Shape;
+use crate::plan::nemesis::targets::{all, any, majority, minority, one, primaries};
+use crate::run::system::SystemUnderTest;
+
+pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    name: "disk",
+    needs: &[Capability::Disk, Capability::Kill],
+    strikes: &["kill", "slow disk"],
+    about: "Kills nodes as a power failure does: some or all writes that were not synced are lost. Finds nodes that \
+            acknowledge a write before it is on disk. (After LazyFS, Ramos and others, VLDB 2024, which does this to \
+            real disks, and the crash states of ALICE, Pillai and others, OSDI 2014.)",
+    variants: &[
+        Variant::new("lose", "all unsynced writes are lost", |round| {
+            power_failure(round, DiskLoss::All)
+        }),
+        Variant::new("suffix", "the last unsynced writes are lost", |round| {
+            power_failure(round, DiskLoss::Suffix)
+        }),
+        Variant::new(
+            "torn",
+            "as `suffix`, but a part of one write remains",
+            |round| power_failure(round, DiskLoss::Torn),
+        ),
+        Variant::new(
+            "reorder",
+            "any of the unsynced writes are lost, not only the last",
+            |round| power_failure(round, DiskLoss::Reorder),
+        ),
+        Variant::new(
+            "slow",
+            "the syncs of some nodes take up to a tenth of a second longer",
+            |round| {
+                let nodes = any(round);
+                let delay_us = round.draw.between(1_000, 100_000);
+                round.lasting(Fault::DiskSlow { nodes, delay_us }, Fault::DiskFast)
+            },
+        ),
+    ],
+};
+
+/// A power failure of the whole cluster: all nodes lose every write that was not synced.
+pub(in crate::plan::nemesis) const BLACKOUT: Variant = Variant::new(
+    "lose",
+    "all nodes lose all unsynced writes at once",
+    |round| crash(round, all, DiskLoss::All),
+);
+
+fn power_failure(round: &mut RoundContext<'_>, loss: DiskLoss) -> Plan {
+    let targets = [one, minority, majority, all, primaries];
+    let target = *round.draw.pick(&targets);
+    crash(round, target, loss)
+}
+
+pub(super) const POWER_FAILURE: &str = "power-failure";
+
+/// Twice the weights of kills: a power failure finds most of what a kill does, and more.
+const SHAPES: [(Shape, u32); 3] = [(Shape::One, 12), (Shape::Several, 2), (Shape::All, 5)];
+
+pub(super) struct Disks;
+
+impl Package for Disks {
+    fn family(&self) -> &'static Family {
+        &FAMILY
+    }
+
+    fn kind(&self, fault: &Fault) -> FaultKind {
+        let claim = Some(Capability::Disk);
+        match fault {
+            Fault::Kill { .. } => FaultKind {
+                family: FAMILY.name,
+                cause: POWER_FAILURE,
+                includes: &[RESTART],
+                claim,
+                ..Kills.kind(fault)
+            },
+            _ => FaultKind {
+                name: "slow disk",
+                end: Some("fast disk"),
+                family: "disk:slow",
+                cause: DELAY_CAUSE,
+                claim,
+                ..FaultKind::of(&FAMILY)
+            },
+        }
+    }
+
+    fn end(&self, fault: &Fault) -> Option<Fault> {
+        Kills.end(fault).or(Some(Fault::DiskFast))
+    }
+
+    fn weaker(&self, fault: &Fault) -> Option<Fault> {
+        Kills.weaker(fault)
+    }
+
+    fn describe(&self, fault: &Fault, names: NodeNames) -> String {
+        match fault {
+            Fault::DiskSlow { nodes, delay_us } => {
+                format!("slow the disks of {} by {delay_us} us", names.list(nodes))
+            }
+            Fault::DiskFast => "stop slowing the disks".to_owned(),
+            _ => Kills.describe(fault, names),
+        }
+    }
+
+    fn restrict(&self, fault: &mut Fault, context: &NemesisContext) {
+        Kills.restrict(fault, context);
+    }
+
+    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
+        match fault {
+            Fault::DiskSlow { nodes, delay_us } => system.as_damage()?.slow(nodes, *delay_us),
+            Fault::DiskFast => system.as_damage()?.slow(&BTreeSet::new(), 0),
+            _ => Kills.inject(fault, system)?,
+        }
+        Some(())
+    }
+
+    fn add_actions(&self, actions: &mut Actions<'_>) {
+        let variants = actions.variants;
+        if let Some(slow) = variants.iter().find(|it| it.name == "slow") {
+            actions.add(Kind::Noise, Action::Variant(slow), FAMILY_WEIGHT);
+        }
+        if variants.iter().any(|it| it.name != "slow") {
+            actions.add_shapes(Kind::Crash, Action::PowerFailure, &SHAPES);
+        }
+    }
+}
