@@ -1,7 +1,6 @@
 //! What is left of a run when its programs have ended. The judge needs nothing else.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
@@ -11,22 +10,29 @@ use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::feedback::Feedback;
-use tribunal_engine::run::system::drive::Driven;
-use tribunal_histories::{EventRecord, NodeId, NodeSet};
+use tribunal_histories::{EventRecord, NodeSet};
 
 use super::ablation::EvidenceSource;
 use super::assertions::Received;
-use super::cluster::{Cluster, NodeEnds};
 use super::crash::EarlierCrash;
 use super::crash_copies::CrashCopies;
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
-use super::plan::Technique;
 use super::plugins::checker::Wait;
 use super::violations::{Phase, Violation, Violations};
 use crate::config::topology::Addresses;
-use crate::ending::ending;
 use crate::events::JudgedEvents;
+
+/// How the processes of a node have ended in a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct NodeEnds {
+    /// The exits, stops and kills at which its status was examined. The final shutdown is one.
+    pub(crate) examined: u64,
+    /// The faults `stop` after which it exited in time.
+    pub(crate) graceful_stops: u64,
+    /// 1 if it was started as its new version.
+    pub(crate) upgrades: u64,
+}
 
 /// A run whose programs have ended, and that was not judged yet.
 ///
@@ -51,11 +57,11 @@ pub struct EndedRun {
     /// The ends of each node. Empty if an earlier release has made the run.
     #[serde(default)]
     pub(super) ends: Vec<NodeEnds>,
-    /// The spares that have not taken part since their folders were empty.
+    /// Spare nodes with empty data directories.
     #[serde(default)]
     pub(super) unused: NodeSet,
     #[serde(default, skip_serializing, rename = "crashed")]
-    earlier_crash: Option<EarlierCrash>,
+    pub(super) earlier_crash: Option<EarlierCrash>,
     pub(super) hang: Option<Hang>,
     /// The completed waits for checkers that must hold eventually, by their names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -119,56 +125,6 @@ impl EndedRun {
             EvidenceSource::ExitStatuses => self.ends.clear(),
             // These do not run at all.
             EvidenceSource::Checkers | EvidenceSource::FinalOperations => {}
-        }
-    }
-
-    pub(super) fn new(cluster: Cluster, mut driven: Driven) -> Self {
-        // Overlapping faults are short on purpose.
-        if cluster.profile.has_overlap {
-            for fault in driven.faults.faults.values_mut() {
-                fault.too_short = 0;
-            }
-        }
-
-        let ends = NodeId::all(cluster.nodes.len());
-        let ends = ends.map(|node| cluster.ends_of(node)).collect();
-        // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
-        let mut evidence = cluster.evidence;
-        evidence.omissions.extend(cluster.stops.timeouts);
-
-        let mut feedback = cluster.steering.feedback;
-        if !cluster.plan.search.uses(Technique::Feedback) {
-            feedback.branches_until = 0;
-        }
-
-        let ports = &cluster.plan.settings.ports;
-        let bypass = cluster.network.bypass(ports);
-        let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
-
-        Self {
-            healed_after: driven.healed_after,
-            took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
-            ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
-            was_shortened: cluster.is_over.load(Ordering::Relaxed),
-            violations: cluster.violations,
-            ends,
-            unused: cluster.membership.unused(),
-            earlier_crash: None,
-            hang: cluster.hang,
-            waits: cluster.waits,
-            output_waited_us: cluster.output_waited_us,
-            had_disk_errors: cluster.damages.had_errors,
-            feedback: cluster.triggers.map(|_| feedback),
-            received: cluster.channels.received,
-            evidence,
-            bypass,
-            traffic: cluster.network.traffic().into(),
-            faults: driven.faults,
-            log_lengths: cluster.log_lengths,
-            printed: cluster.events.judged(),
-            crash_copies: cluster.damages.copier.copies,
-            addresses: cluster.network.addresses,
-            events: cluster.run_log.into_parts().0,
         }
     }
 }

@@ -6,13 +6,14 @@
 //! | `codec` | the protocol between the audit and its clients |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
 //! | `client` | the built-in client for HTTP, Redis, PostgreSQL, MySQL and S3 |
-//! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
+//! | `cluster` | makes a run: its nodes, clients and faults |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `crash_copies` | keeps the files of crashed nodes, for dumps from the middle of a run |
 //! | `keyed` | checks at-least-once, at-most-once and mutual exclusion in the nodes' output |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `violations`, `crash` | the record of everything that went wrong in a run |
-//! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
+//! | `exit_rules` | judges how a process has ended |
+//! | `plan`, `judge` | the parameters of a run, and its verdict |
 
 #![expect(
     clippy::disallowed_methods,
@@ -30,6 +31,7 @@ mod crash;
 mod crash_copies;
 mod earlier_faults;
 mod ended_run;
+mod exit_rules;
 mod failure;
 mod hang;
 mod judge;
@@ -38,7 +40,6 @@ mod logs;
 mod plan;
 mod plugins;
 mod recovery;
-mod run;
 pub mod self_test;
 mod subject;
 mod violations;

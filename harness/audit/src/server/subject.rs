@@ -13,10 +13,10 @@ use tribunal_engine::subject::{
 use tribunal_histories::{History, NodeId};
 
 use super::client::results::RESULTS;
+use super::cluster::Cluster;
 use super::ended_run::EndedRun;
 use super::judge::{check_again, judge};
 use super::plan::Plan;
-use super::run::make;
 use super::violations::MEMBERS;
 use crate::ending::logs_in;
 use crate::world::{JudgedApart, ValueLimit};
@@ -150,7 +150,7 @@ impl JudgedApart for Plan {
     type Ended = Result<EndedRun, Box<Verdict>>;
 
     fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> Self::Ended {
-        make(self, seed, stop)
+        Cluster::run(self, seed, stop)
     }
 
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed {

@@ -14,7 +14,7 @@ use tribunal_histories::NodeId;
 use super::exit::{Subreaper, reap_orphans};
 use super::netns::NetworkHost;
 use super::program::{Program, ProgramStart, TICK};
-use crate::config::group::{self, Restart, Timing};
+use crate::config::group::{self, Timing};
 use crate::platform::container::Container;
 
 const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
@@ -23,10 +23,6 @@ const FIRST_RETRY: Duration = Duration::from_millis(100);
 
 /// A server may open its port before it has joined its cluster, and its clients may meanwhile succeed elsewhere.
 const SERVING: Duration = Duration::from_millis(100);
-
-/// The most restarts in a row by a service's own policy. A longer life than [`SETTLED`] ends a row.
-const RESTARTS_MAX: u32 = 30;
-const SETTLED: Duration = Duration::from_secs(10);
 
 /// Runs a node's health check once, with a timeout. The error says why it failed.
 pub(crate) type HealthCheck = Arc<dyn Fn(Duration) -> Result<(), String> + Send + Sync>;
@@ -135,15 +131,20 @@ impl Retries {
         }
     }
 
-    /// Plans another start, each after twice as long. Returns false if none is allowed.
-    pub(crate) fn plan(&mut self) -> bool {
-        if self.is_allowed {
-            self.wait();
-        }
+    /// Returns whether the node may give up its current start, because a fault has disturbed it.
+    pub(crate) fn is_allowed(&self) -> bool {
         self.is_allowed
     }
 
-    /// Plans another start in any case.
+    pub(crate) fn count(&self) -> u32 {
+        self.count
+    }
+
+    pub(crate) fn reset_count(&mut self) {
+        self.count = 0;
+    }
+
+    /// Plans another start, each after twice as long.
     pub(crate) fn wait(&mut self) {
         self.due = Some(Instant::now() + FIRST_RETRY * (1 << self.count.min(3)));
         self.count += 1;
@@ -213,24 +214,6 @@ impl ServerNode {
             self.start_health_check();
         }
         Ok(())
-    }
-
-    /// Plans another start of a node that has exited, if its policy wants one. Returns whether it does.
-    pub(crate) fn plan_restart(&mut self, policy: Restart, status: ExitStatus) -> bool {
-        let most = match policy {
-            Restart::OnFailure(most) if !status.success() => most.min(RESTARTS_MAX),
-            Restart::Always if status.success() => u32::MAX,
-            Restart::Always => RESTARTS_MAX,
-            _ => return false,
-        };
-        if self.began.elapsed() >= SETTLED {
-            self.retries.count = 0;
-        }
-        let is_wanted = self.retries.count < most;
-        if is_wanted {
-            self.retries.wait();
-        }
-        is_wanted
     }
 
     /// Repeats the health check in the background until it passes, times out, or is no longer needed.
@@ -438,18 +421,18 @@ mod tests {
     fn a_start_is_retried_only_if_a_fault_disturbed_it() {
         let mut retries = Retries::default();
         retries.disturb();
-        assert!(!retries.plan());
+        assert!(!retries.is_allowed());
 
         retries.restarted(false);
-        assert!(!retries.plan());
+        assert!(!retries.is_allowed());
 
         let now = Instant::now();
         retries.succeeded(now);
         retries.disturb();
-        assert!(retries.plan());
+        assert!(retries.is_allowed());
 
         retries.succeeded(now + SERVING);
         retries.disturb();
-        assert!(!retries.plan());
+        assert!(!retries.is_allowed());
     }
 }

@@ -4,16 +4,16 @@
 //! The checker judges the last round, so it also sees a job that was done after one second, and again after nine. The
 //! operations to repeat are those that this run has made, so a shrunk script gets the same time to catch up.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::{
     Call, Context, Generator, Next, Update, scripted, seq, sleep,
 };
-use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_histories::Kind;
 
-use super::Cluster;
+use super::context::RunContext;
 use crate::server::plugins::checker::Wait;
 use crate::server::recovery::{SharedRecovery, to_the_end};
 use crate::world::wait_limit_us;
@@ -45,7 +45,7 @@ enum Phase {
 
 /// The state that the cluster shares with the generator of its final operations.
 #[derive(Clone, Default)]
-pub(super) struct SharedPhase(Arc<Mutex<Phase>>);
+struct SharedPhase(Arc<Mutex<Phase>>);
 
 impl SharedPhase {
     fn lock(&self) -> MutexGuard<'_, Phase> {
@@ -112,50 +112,56 @@ fn are_answered(attempts: &[Attempt]) -> bool {
         .all(|attempt| succeeded().any(|it| it.call == attempt.call))
 }
 
-impl Cluster {
+#[derive(Default)]
+pub(super) struct FinalRounds {
+    phase: SharedPhase,
+    /// The completed waits, by the names of their checkers.
+    pub(super) waits: BTreeMap<String, Wait>,
+}
+
+impl FinalRounds {
     /// Extends the final operations by as many rounds as the checkers need.
-    pub(in crate::server) fn until_checkers_are_due(
+    pub(super) fn extend(
         &self,
+        run: &RunContext,
         operations: Box<dyn Generator>,
     ) -> Box<dyn Generator> {
-        let mut checkers = self.plan.settings.tables.checker.values();
+        let mut checkers = run.plan.settings.tables.checker.values();
         if checkers.all(|it| it.eventually_ms.is_none()) {
             return operations;
         }
 
         Box::new(Rounds {
-            phase: self.final_phase.clone(),
-            recovery: self.recovery.clone(),
+            phase: self.phase.clone(),
+            recovery: run.recovery.clone(),
             current: to_the_end(operations),
             attempts: Vec::new(),
         })
     }
 
-    /// Follows the logs for their properties. If a round of final operations has ended, decides whether another follows.
-    pub(super) fn poll_checkers(&mut self) {
-        self.follow_logs();
-
-        let mut attempts = match &mut *self.final_phase.lock() {
+    /// If a round of final operations has ended, decides whether another follows.
+    pub(super) fn poll(&mut self, run: &RunContext) {
+        let mut attempts = match &mut *self.phase.lock() {
             Phase::Checking(attempts) => std::mem::take(attempts),
             _ => return,
         };
-        let is_own = self.plan.has_own_workload();
+        let is_own = run.plan.has_own_workload();
         attempts.retain(|it| {
             // Repeating any other operation would confuse the model of a built-in workload.
-            let effect = self.plan.declarations().of(it.call.function).effect;
-            it.thread < self.plan.clients()
+            let effect = run.plan.declarations().of(it.call.function).effect;
+            it.thread < run.plan.clients()
                 && (is_own || matches!(effect, Effect::Read | Effect::Transaction))
         });
 
-        let is_hung = !self.recovery.lock().hung.is_empty();
+        let is_hung = !run.recovery.lock().hung.is_empty();
         let deadline_us = if is_hung {
             None
         } else {
-            self.end_waits(&attempts)
+            self.end_waits(run, &attempts)
         };
-        *self.final_phase.lock() = deadline_us.map_or(Phase::Done, |deadline_us| {
-            let now_us = self.now_us();
-            let waited_us = now_us - self.quiet_since_us();
+        *self.phase.lock() = deadline_us.map_or(Phase::Done, |deadline_us| {
+            let now_us = run.now_us();
+            let waited_us = now_us - run.quiet_since_us();
             let pause_us = waited_us
                 .max(PAUSE_MIN_US)
                 .min(deadline_us.saturating_sub(now_us));
@@ -164,16 +170,10 @@ impl Cluster {
         });
     }
 
-    /// Returns when the system got its last work: at the end of the faults, or of the probes.
-    pub(super) fn quiet_since_us(&self) -> u64 {
-        let probed_us = self.recovery.lock().probing_us.end;
-        self.run_log.healed_us().max(probed_us)
-    }
-
     /// Ends the wait of each checker whose time is up. Returns the earliest deadline of the others.
-    fn end_waits(&mut self, attempts: &[Attempt]) -> Option<u64> {
-        let settings = Arc::clone(&self.plan.settings);
-        let (since_us, until_us) = (self.run_log.healed_us(), self.now_us());
+    fn end_waits(&mut self, run: &RunContext, attempts: &[Attempt]) -> Option<u64> {
+        let settings = Arc::clone(&run.plan.settings);
+        let (since_us, until_us) = (run.log.healed_us(), run.now_us());
         let oldest_us = attempts
             .iter()
             .map(|it| it.began_us)
@@ -181,8 +181,8 @@ impl Cluster {
             .unwrap_or(until_us);
 
         let (probing_us, lacks_reads) = {
-            let recovery = self.recovery.lock();
-            let needs_reads = self.plan.has_clients() && !recovery.is_scripted;
+            let recovery = run.recovery.lock();
+            let needs_reads = run.plan.has_clients() && !recovery.is_scripted;
             (
                 recovery.probing_us.clone(),
                 needs_reads && recovery.finals.is_empty(),
@@ -198,11 +198,11 @@ impl Cluster {
                 continue;
             };
             let deadline_us =
-                self.quiet_since_us() + wait_limit_us(1_000 * u64::from(limit_ms.get()));
+                run.quiet_since_us() + wait_limit_us(1_000 * u64::from(limit_ms.get()));
             let wait = Wait {
                 since_us,
                 until_us,
-                threads: self.plan.threads(),
+                threads: run.plan.threads(),
                 is_overdue: oldest_us >= deadline_us,
                 is_answered: are_answered(attempts),
                 lacks_reads,

@@ -31,7 +31,7 @@ use tribunal_report::progress::note;
 pub(crate) use self::seeds::RunProfile;
 pub use self::seeds::{SearchOptions, Technique};
 use super::ablation::EvidenceSource;
-use super::cluster::client::client_of_log;
+use super::cluster::clients::thread::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
 use super::controls::Trial;
 use super::earlier_faults::EarlierFaults;
@@ -213,9 +213,8 @@ impl Plan {
     /// Starts the nodes and clients of the first run, which has this seed. This shows whether there is anything to
     /// audit. The error says why not.
     pub fn start_first(&mut self, seed: u64, stop: &dyn Fn() -> bool) -> Result<(), String> {
-        let mut cluster = Cluster::new(self, seed)?;
         let (began, is_reported) = (Instant::now(), Cell::new(false));
-        cluster.start(&|| {
+        let mut cluster = Cluster::start(self, seed, &|| {
             if !is_reported.get() && began.elapsed() >= SLOW_START {
                 is_reported.set(true);
                 let timeout_s = self.settings.health_timeout().as_secs_f64();
@@ -230,9 +229,8 @@ impl Plan {
                 ));
             }
             stop()
-        });
-        // A failed assertion or a crash during startup is a finding of the run.
-        if let Some(failure) = cluster.failure.take_if(|_| cluster.violations.is_empty()) {
+        })?;
+        if let Some(failure) = cluster.take_setup_error() {
             cluster.stop();
             return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,

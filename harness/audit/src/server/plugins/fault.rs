@@ -18,7 +18,6 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::plan::nemesis::OwnFault;
 use tribunal_histories::NodeId;
 
 use crate::ending::{SCRIPTS, attributed_to};
@@ -30,8 +29,6 @@ use crate::server::failure::failed_with_log;
 pub(crate) struct OwnFaults {
     /// The programs that run, and those that wait for an earlier one at the same node.
     pub(crate) orders: Vec<Order>,
-    /// The faults that have not ended yet, and their nodes.
-    pub(crate) begun: BTreeSet<(OwnFault, NodeId)>,
 }
 
 /// A program that begins or ends a fault at a node.

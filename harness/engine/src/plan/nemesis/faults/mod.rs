@@ -159,6 +159,10 @@ impl Family {
 }
 
 impl ServerFault {
+    pub fn has_end(self) -> bool {
+        self.at(BTreeSet::new()).end().is_some()
+    }
+
     pub fn name(self) -> &'static str {
         self.at(BTreeSet::new()).name()
     }

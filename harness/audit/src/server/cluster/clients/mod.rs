@@ -1,0 +1,250 @@
+//! The clients of a subject and their operations. Each operation is sent to the client's process as one line, and
+//! answered by one line.
+//!
+//! A client that was just started takes its first operation when it is ready. Until then the operation has not begun:
+//! neither its time limit nor its place in the history.
+
+pub(crate) mod commands;
+mod database;
+mod forgery;
+mod memory;
+mod placement;
+mod programs;
+mod replies;
+pub(crate) mod thread;
+
+use std::collections::BTreeMap;
+
+use tribunal_engine::plan::declarations::defaults::CRASH;
+use tribunal_engine::plan::generator::{Invocation, seq};
+use tribunal_engine::plan::workload::Workload;
+use tribunal_engine::run::system::{Completion, RunLog};
+use tribunal_histories::{Kind, Value};
+
+use self::commands::Commands;
+use self::database::{Table, check_outage, request_line};
+use self::forgery::Forgery;
+use self::thread::{ClientLine, ClientThread};
+use super::context::RunContext;
+use super::nodes::Nodes;
+use crate::server::plugins;
+use crate::server::plugins::workload::Listing;
+use crate::server::recovery::Ended;
+use crate::world::workload_options;
+
+pub(crate) struct Clients {
+    threads: Vec<ClientThread>,
+    /// Dropped after the threads, which must no longer write to it.
+    table: Table,
+    /// The received lines that have not been handled yet.
+    lines: Vec<ClientLine>,
+    /// The number of clients that exited without a reply. `None` once any client has replied.
+    silent_exits: Option<usize>,
+    commands: Commands,
+    forgery: Forgery,
+}
+
+impl Clients {
+    pub(super) fn new(run: &RunContext) -> Self {
+        Self {
+            threads: (0..run.plan.threads())
+                .map(|_| ClientThread::default())
+                .collect(),
+            table: Table::new(run.table_name.clone()),
+            lines: Vec::new(),
+            silent_exits: Some(0),
+            commands: Commands::new(run.plan.turns(run.seed)),
+            forgery: Forgery::default(),
+        }
+    }
+
+    /// Creates the operations of this run.
+    ///
+    /// # Errors
+    /// If the user's program for the operations fails.
+    pub(super) fn workload(&self, run: &RunContext) -> Result<(Workload, Listing), String> {
+        let (entry, options) = (run.plan.workload, &run.plan.unpaced_options(run.seed));
+        let (of_clients, listing) = match run.plan.settings.own_workload(entry) {
+            Some(table) => plugins::workload::build(entry.name, table, options, |command| {
+                run.program(None, command.get_ref(), &BTreeMap::new(), "operations")
+            })?,
+            None if run.plan.has_clients() => (
+                entry.workload(&workload_options(*options)),
+                Listing::default(),
+            ),
+            None => (
+                Workload {
+                    generator: seq([]),
+                    final_generator: seq([]),
+                },
+                Listing::default(),
+            ),
+        };
+        let workload =
+            run.plan
+                .with_commands(run.plan.paced(of_clients), &self.commands.turns, run.seed);
+        Ok((workload, listing))
+    }
+
+    pub(super) fn call(&mut self, run: &mut RunContext, nodes: &Nodes, invocation: &Invocation) {
+        let (thread, call) = (invocation.thread, &invocation.call);
+
+        if thread >= run.plan.clients() {
+            return self.call_command(run, invocation);
+        }
+
+        self.place(run, nodes, thread, false);
+        let mut invocation = invocation.clone();
+        invocation.process += self.threads[thread].number_offset;
+        if self.threads[thread].program.is_none() {
+            // The clients of the warm-up are not in the history, and share the logs of the first ones that are.
+            let process = if run.has_begun {
+                invocation.process as usize
+            } else {
+                thread
+            };
+            self.start_client(run, process);
+        }
+        self.note_begun(run);
+        let request = request_line(run, invocation.process, call);
+        let client = &mut self.threads[thread];
+        client.in_flight = Some(invocation);
+        client.untaken_ns = Some(run.log.now_ns.unwrap_or_default());
+        (client.ended_nodes_at_call, client.postponed) = (nodes.ended_count(), None);
+        if call.function == CRASH {
+            self.answer_for(thread, r#"{"type":"info"}"#.to_owned());
+        } else if !self.forge_call(run, thread, call) {
+            self.threads[thread].send(&request);
+        }
+    }
+
+    /// Returns whether a thread's client has taken its operation.
+    pub(super) fn has_begun(&self, run: &RunContext, thread: usize) -> bool {
+        // Test commands have their own time limit.
+        thread < run.plan.clients() && !self.threads[thread].is_starting()
+    }
+
+    /// Returns whether a client has yet to take its operation.
+    pub(super) fn are_starting(&self) -> bool {
+        self.threads.iter().any(|it| it.untaken_ns.is_some())
+    }
+
+    pub(super) fn give_up(
+        &mut self,
+        run: &mut RunContext,
+        nodes: &mut Nodes,
+        thread: usize,
+    ) -> Completion {
+        // The old client may still answer, and must be ignored.
+        self.restart_client(run, thread, self.unanswered_kind(run, thread));
+        let client = run.plan.settings.tables.client.get_ref();
+        let has_program = client.program(run.plan.workload.name).is_some();
+        let why = if has_program && self.silent_exits.is_some() {
+            "no answer in time; check that the client flushes its output after each line"
+        } else {
+            "no answer in time"
+        };
+        self.threads[thread].has_timed_out = true;
+        self.unanswered(run, nodes, thread, why)
+    }
+
+    /// Returns the log for another event, once it has the operations that began before.
+    pub(super) fn log<'a>(&mut self, run: &'a mut RunContext) -> &'a mut RunLog {
+        self.note_begun(run);
+        &mut run.log
+    }
+
+    /// Records the operations that clients have taken in the meantime. This must happen before anything else is
+    /// recorded: an operation that has returned by now came before another only if the other was not yet taken.
+    pub(super) fn note_begun(&mut self, run: &mut RunContext) {
+        let now_ns = u64::try_from(run.start.elapsed().as_nanos()).ok();
+        for client in &mut self.threads {
+            if client.is_starting() {
+                client.untaken_ns = now_ns;
+            } else if let Some(untaken_ns) = client.untaken_ns.take()
+                && let Some(operation) = &client.in_flight
+            {
+                run.log.now_ns = Some(untaken_ns);
+                run.log.invoke(operation.process, &operation.call);
+            }
+        }
+        run.log.now_ns = now_ns;
+    }
+
+    fn complete(
+        &mut self,
+        run: &mut RunContext,
+        nodes: &mut Nodes,
+        thread: usize,
+        kind: Kind,
+        value: Value,
+    ) -> Completion {
+        self.note_begun(run);
+        let operation = self.threads[thread].in_flight.take();
+        let operation = operation.expect("an operation that ends was in flight");
+        let (process, call) = (operation.process, operation.call);
+        run.log.complete(process, kind, &call, &value);
+
+        let node = self.node_of(run, thread);
+        let is_timeout = std::mem::take(&mut self.threads[thread].has_timed_out);
+        if run.has_begun {
+            run.recovery.lock().record(&Ended {
+                node,
+                call: &call,
+                kind,
+                value: &value,
+                is_timeout,
+                at_us: run.now_us(),
+                faults: run.log.injected().len(),
+            });
+        } else {
+            run.recovery.lock().note_served(node, kind);
+        }
+        self.threads[thread].has_failed = kind != Kind::Ok;
+        if kind != Kind::Ok {
+            check_outage(run, &value);
+        }
+        nodes.note_outcome(run, node, kind);
+        Completion {
+            thread,
+            kind,
+            value,
+        }
+    }
+
+    /// Returns the outcome of the operation on a thread if it gets no reply. A read has no effect, so it just fails.
+    fn unanswered_kind(&self, run: &RunContext, thread: usize) -> Kind {
+        let operation = self.threads[thread].in_flight.as_ref();
+        if operation.is_some_and(|it| run.plan.declarations().of(it.call.function).never_updates())
+        {
+            Kind::Fail
+        } else {
+            Kind::Info
+        }
+    }
+
+    /// Ends the operation on a thread that got no reply, for this reason.
+    fn unanswered(
+        &mut self,
+        run: &mut RunContext,
+        nodes: &mut Nodes,
+        thread: usize,
+        why: &str,
+    ) -> Completion {
+        self.complete(
+            run,
+            nodes,
+            thread,
+            self.unanswered_kind(run, thread),
+            Value::text(why),
+        )
+    }
+
+    /// Kills the clients and the test commands, and removes their table.
+    pub(super) fn stop(&mut self, run: &mut RunContext) {
+        (0..self.threads.len()).for_each(|thread| self.examine_old_client(run, thread));
+        self.threads.clear();
+        self.table.remove();
+        self.commands.kill_all();
+    }
+}

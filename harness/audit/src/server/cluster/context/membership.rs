@@ -1,0 +1,109 @@
+//! The members of the cluster, and the state of its spare nodes.
+
+use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::plan::nemesis::Members;
+use tribunal_histories::{NodeId, NodeSet};
+
+use super::RunContext;
+use super::roster::Roster;
+use crate::config::settings::Settings;
+use crate::config::tables::membership::Start;
+
+/// All sets are empty without `[membership]`.
+#[derive(Default)]
+pub(crate) struct Membership {
+    /// The nodes that can be members.
+    pub(crate) pool: NodeSet,
+    pub(crate) roster: Roster,
+    /// The nodes that stay down because they are not members.
+    pub(crate) stopped: NodeSet,
+    /// The nodes that were added during the run.
+    pub(crate) added: NodeSet,
+    /// Added nodes that have not acted as members yet.
+    pub(crate) joining: NodeSet,
+    /// Nodes whose data directories may be empty.
+    pub(crate) empty: NodeSet,
+    /// True once the members for the final operations are fixed.
+    pub(crate) is_final: bool,
+}
+
+impl Membership {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        let Some(table) = &settings.tables.membership else {
+            return Self::default();
+        };
+        let spares = settings.first_spares();
+        Self {
+            pool: settings.member_pool(),
+            roster: Roster {
+                members: settings.first_members(),
+                min: settings.members_min(),
+                allows_overlap: table.overlap.unwrap_or(true),
+                ..Roster::default()
+            },
+            stopped: if table.start == Start::Always {
+                NodeSet::EMPTY
+            } else {
+                spares
+            },
+            empty: spares,
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn members(&self) -> Members {
+        Members {
+            current: self.roster.members,
+            spares: self.pool.without(self.roster.members),
+            is_changing: !self.roster.changes.is_empty(),
+        }
+    }
+
+    /// Returns the nodes that may be joining or leaving, now or after other changes.
+    pub(crate) fn undecided(&self) -> NodeSet {
+        self.roster.changes.iter().map(|it| it.node).collect()
+    }
+
+    /// Returns the nodes that are not known to be members. They need not be healthy.
+    pub(crate) fn outside(&self) -> NodeSet {
+        self.members().spares.or(self.roster.changing())
+    }
+
+    /// Returns the nodes that need not have any data or events at the end of a run.
+    pub(crate) fn unused(&self) -> NodeSet {
+        self.empty.and(self.outside())
+    }
+
+    /// Returns whether a node may exit with an error, because it is not a member or may think so.
+    pub(crate) fn excuses_exit(&self, node: NodeId) -> bool {
+        self.outside().contains(node) || !self.is_final && self.joining.contains(node)
+    }
+
+    /// Prevents the restart of a node that has exited, if it is a spare that is not being added.
+    pub(crate) fn keep_down_if_spare(&mut self, node: NodeId) {
+        if self
+            .members()
+            .spares
+            .without(self.roster.changing())
+            .contains(node)
+        {
+            self.stopped.insert(node);
+        }
+    }
+}
+
+impl RunContext {
+    /// Records that a node acts as a member: it has served a client, or else only listed the members.
+    pub(crate) fn note_joined(&mut self, node: NodeId, has_served: bool) {
+        let membership = &mut self.membership;
+        if !membership.roster.members.contains(node) || !membership.added.contains(node) {
+            return;
+        }
+
+        membership.joining.remove(node);
+        membership.empty.remove(node);
+        if has_served || !self.plan.client_nodes().contains(&node) {
+            self.evidence.counts.add(Obligation::NewMemberServed, 1);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! The current faults of the nodes' disks, which excuse some exits.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use tribunal_engine::plan::nemesis::ServerFault;
+use tribunal_histories::{NodeId, NodeSet};
+
+#[derive(Default)]
+pub(super) struct Damage {
+    /// The nodes whose disks are full. They may exit because of that.
+    pub(super) full: BTreeSet<NodeId>,
+    /// The nodes that have exited while their disks were full.
+    pub(super) awaiting_space: BTreeSet<NodeId>,
+    /// The nodes whose disks have space again, each with the time until which its process may still exit because of that.
+    pub(super) was_full: BTreeMap<NodeId, Instant>,
+    /// The nodes whose disks have errors, each with its fault. They may exit too.
+    pub(super) failing: Vec<(ServerFault, NodeId)>,
+    /// The nodes that have served since their last corruption, each with whether all operations have succeeded since.
+    pub(super) serving: BTreeMap<NodeId, bool>,
+    /// The nodes whose corruption was not repaired.
+    pub(super) lasting: NodeSet,
+    /// The nodes that have exited because of lasting damage, and stay down.
+    pub(super) given_up: NodeSet,
+    /// True if any disk was full or had errors.
+    pub(super) had_errors: bool,
+    /// The nodes whose disks were wiped, and that are not healthy again yet.
+    pub(super) recovering: BTreeSet<NodeId>,
+}
+
+impl Damage {
+    pub(super) fn begin_error(&mut self, fault: ServerFault, node: NodeId) {
+        self.had_errors = true;
+        self.failing.push((fault, node));
+    }
+
+    /// Returns whether the disk of a node has errors.
+    pub(super) fn has_failing_disk(&self, node: NodeId) -> bool {
+        self.failing.iter().any(|(_, other)| *other == node)
+    }
+}

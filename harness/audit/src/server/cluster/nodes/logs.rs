@@ -1,0 +1,108 @@
+//! Follows the nodes' logs, for protocol events and for the properties in `[output]`.
+
+use std::path::Path;
+
+use tribunal_checkers::properties::events::EventChecker;
+use tribunal_engine::judge::history_of;
+use tribunal_histories::NodeId;
+use tribunal_virtual_time::nodes::{log_writes, watch_log};
+
+use super::Nodes;
+use crate::Time;
+use crate::events::EventTail;
+use crate::platform::hosts::host_of_node;
+use crate::server::cluster::context::RunContext;
+use crate::server::keyed::{Output, at_least_once};
+use crate::server::logs::lines::Life;
+use crate::server::plan::Plan;
+
+/// Prepares to read the protocol events in the nodes' output.
+pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
+    let settings = &plan.settings;
+    let mut checker = EventChecker::of_cluster(plan.nodes);
+    if let Some(table) = &settings.tables.events {
+        checker = checker.with_protocol(table.protocol);
+    }
+    // The output of another machine may arrive after the messages that followed it.
+    if !settings.remote_hosts.is_empty() {
+        checker = checker.without_clock();
+    }
+
+    let logs =
+        NodeId::all(plan.nodes).map(|node| (node.to_string(), folder.join(format!("{node}.log"))));
+    EventTail::new(checker, settings.events.patterns.clone(), logs)
+}
+
+/// Returns whether a property depends on the order of lines from different nodes.
+fn needs_order(run: &RunContext) -> bool {
+    !run.plan.settings.output.exclusive.is_empty()
+}
+
+impl Nodes {
+    fn nodes_with_watched_logs(&self, run: &RunContext) -> impl Iterator<Item = NodeId> + use<> {
+        let is_watched = needs_order(run) && run.plan.time == Time::Virtual;
+        NodeId::all(if is_watched { self.servers.len() } else { 0 })
+    }
+
+    /// Has the world record the order of all lines, if that is needed.
+    pub(super) fn watch_log_writes(&mut self, run: &mut RunContext) {
+        for node in self.nodes_with_watched_logs(run) {
+            run.supervisor_result(watch_log(
+                host_of_node(node),
+                &self.servers[node.index()].start.log,
+            ));
+        }
+    }
+
+    /// Reads the protocol events of the setup, which all get the time 0.
+    pub(crate) fn read_setup_events(&mut self) {
+        self.events.poll(0);
+    }
+
+    /// Records which processes are writing the logs. This must happen between any two starts of a node.
+    pub(crate) fn follow_logs(&mut self, run: &RunContext) {
+        let now_us = run.log.now_ns.unwrap_or_default() / 1_000;
+        for node in &self.servers {
+            let is_running = node.is_up() && !node.is_paused && node.stopping.is_none();
+            let life = Life {
+                offset: node.log_start as usize,
+                seen_us: if is_running { now_us } else { 0 },
+                was_stopped: node.stopping.is_some(),
+            };
+            self.log_lengths.note_life(node.id, life);
+        }
+
+        if needs_order(run) && run.plan.time != Time::Virtual {
+            self.log_lengths.note(run.now_us());
+        }
+    }
+
+    /// Records the state of the logs at the end of the run.
+    pub(crate) fn finish_logs(&mut self, run: &mut RunContext) {
+        self.log_lengths.note(run.now_us());
+        for node in self.nodes_with_watched_logs(run) {
+            let writes = run.supervisor_result(log_writes(host_of_node(node)));
+            self.log_lengths.writes.push(writes.unwrap_or_default());
+        }
+    }
+
+    /// Returns whether all properties are of the kind `at_least_once`, and hold.
+    pub(crate) fn is_output_decided(&mut self, run: &RunContext) -> bool {
+        let settings = &run.plan.settings;
+        let properties = &settings.output.at_least_once;
+        let all = settings.tables.output.names().count() + settings.output.sometimes.len();
+        if properties.is_empty() || properties.len() < all {
+            return false;
+        }
+
+        self.log_lengths.note(run.now_us());
+        let (lines, _) = self.log_lengths.lines();
+        let output = Output::new(&settings.output, &lines, &[]);
+        let history = history_of(run.log.events().to_vec());
+        properties.iter().all(|it| {
+            at_least_once::check(it, &output, &history, None)
+                .objection
+                .is_none()
+        })
+    }
+}

@@ -1,0 +1,158 @@
+//! Stops nodes gracefully: for the faults `stop` and `upgrade`, and after the run.
+//!
+//! A node gets the signal of `[stop]`, and is killed if it has not exited in time. It starts again when it has exited
+//! and the fault has ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rustix::process::Signal;
+use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::nemesis::{STOP, UPGRADE};
+use tribunal_engine::run::coverage::Coverage;
+use tribunal_histories::NodeId;
+
+use super::Nodes;
+use crate::platform::container;
+use crate::server::cluster::context::RunContext;
+use crate::server::crash::Occasion;
+use crate::server::ended_run::NodeEnds;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopReason {
+    Stop,
+    Upgrade,
+    Bootstrap,
+}
+
+/// The graceful stops of a run.
+#[derive(Default)]
+pub(super) struct Stops {
+    /// Why each node was last stopped.
+    reasons: BTreeMap<NodeId, StopReason>,
+    /// For each node, the number of `stop` faults after which it exited in time.
+    completed: BTreeMap<NodeId, u64>,
+    /// The nodes that start as their new version the next time.
+    pub(super) upgrading: BTreeSet<NodeId>,
+    /// An omission for each stop that ended in a kill.
+    pub(super) timeouts: Vec<Omission>,
+}
+
+impl Nodes {
+    /// Sends its stop signal to a node.
+    pub(crate) fn begin_stop(&mut self, run: &mut RunContext, reason: StopReason, node: NodeId) {
+        // If the node has just exited unexpectedly, that is a finding.
+        self.poll(run);
+
+        let group = self.current_group(run, node);
+        let (signal, timeout) = (group.stop_signal, group.stop_timeout);
+        self.servers[node.index()].begin_stop(signal, timeout);
+        self.follow_logs(run);
+        self.stops.reasons.insert(node, reason);
+        self.disturb_starts();
+
+        if reason == StopReason::Upgrade
+            && (self.servers[node.index()].upgrade.is_none() || !self.stops.upgrading.insert(node))
+        {
+            run.note_idle(UPGRADE);
+        }
+    }
+
+    pub(crate) fn end_stop(&mut self, run: &mut RunContext, node: NodeId) {
+        match &mut self.servers[node.index()].stopping {
+            Some(stopping) => stopping.restarts = true,
+            None => self.restart(run, node),
+        }
+    }
+
+    pub(super) fn poll_stops(&mut self, run: &mut RunContext) {
+        for node in self.ids() {
+            let server = &mut self.servers[node.index()];
+            let restarts = server.stopping.as_ref().is_some_and(|it| it.restarts);
+            let is_paused = server.is_paused;
+            let Some(stopped) = server.poll_stop() else {
+                continue;
+            };
+
+            self.examine_stop(run, node, Occasion::Stop(node), &stopped);
+            if !stopped.has_timed_out {
+                let is_stop = self.stops.reasons.get(&node) == Some(&StopReason::Stop);
+                *self.stops.completed.entry(node).or_default() += u64::from(is_stop);
+            } else if !is_paused {
+                let timeout = self.current_group(run, node).stop_timeout;
+                self.stops.timeouts.push(Omission::StopTimedOut {
+                    node: run.plan.settings.label(node),
+                    timeout_ms: timeout.as_millis() as u64,
+                    at_us: run.now_us(),
+                });
+            }
+
+            self.ended_count += 1;
+            self.disturb_starts();
+            if restarts {
+                self.restart(run, node);
+            }
+        }
+    }
+
+    pub(crate) fn has_stopping_node(&self) -> bool {
+        self.servers.iter().any(|node| node.stopping.is_some())
+    }
+
+    /// Counts only the `stop` faults that were graceful.
+    pub(super) fn count_stops(&self, coverage: &mut Coverage) {
+        // The user may have a fault of that name.
+        if let Some(stops) = coverage.faults.get_mut(STOP)
+            && self
+                .stops
+                .reasons
+                .values()
+                .any(|it| *it == StopReason::Stop)
+        {
+            stops.count = stops.count.min(self.stops.completed.values().sum());
+        }
+    }
+
+    /// Stops one node after another. Many servers are slow once their peers are gone, so a timeout means nothing here.
+    pub(crate) fn shut_down(&mut self, run: &mut RunContext) {
+        // The nodes of an aborted run may still be failing to start.
+        let is_aborted = run.failure.as_ref().map(Verdict::answer) == Some(Answer::Unknown);
+        let is_judged = run.has_begun && !is_aborted;
+        if is_judged {
+            self.examine_children(run);
+        }
+
+        for node in self.ids() {
+            let group = self.current_group(run, node);
+            let signal = group.stop_signal.unwrap_or(Signal::TERM);
+            let timeout = group.stop_timeout;
+            if let Some(stopped) = self.servers[node.index()].stop(signal, timeout)
+                && !is_aborted
+            {
+                self.examine_stop(run, node, Occasion::Shutdown(node), &stopped);
+            }
+        }
+
+        if is_judged {
+            self.examine_children(run);
+        }
+        self.poll_assertions(run);
+        self.events.end(run.event_time());
+
+        self.disks.unmount();
+        self.channels.close();
+        container::clean_up(&run.folder);
+        self.fetch_data();
+    }
+
+    /// Counts how the processes of a node have ended.
+    pub(super) fn ends_of(&self, run: &RunContext, node: NodeId) -> NodeEnds {
+        let server = &self.servers[node.index()];
+        let has_upgrade = run.plan.settings.group_of(node).upgrade.is_some();
+        NodeEnds {
+            examined: server.ends,
+            graceful_stops: self.stops.completed.get(&node).copied().unwrap_or(0),
+            upgrades: u64::from(has_upgrade && server.upgrade.is_none()),
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Collects what a run leaves for the judge, the search and the shrinker.
+
+use std::sync::atomic::Ordering;
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::plan::choices::unrestricted_seed;
+use tribunal_engine::run::coverage::Coverage;
+use tribunal_engine::run::fault_coverage::longest_outage_us;
+use tribunal_engine::run::system::drive::Driven;
+
+use super::Cluster;
+use crate::ending::ending;
+use crate::server::earlier_faults;
+use crate::server::ended_run::EndedRun;
+use crate::server::plan::Technique;
+use crate::world::keep_script;
+
+impl Cluster {
+    /// Saves the faults and the script of the run, from which it can be repeated and shrunk.
+    pub(super) fn save_script(&self, driven: &Driven) {
+        let (plan, seed) = (&self.run.plan, self.run.seed);
+        let folder = plan.directory.join(seed.to_string());
+        earlier_faults::keep(&folder, self.run.log.injected(), self.nodes.starts_synced());
+        keep_script(
+            plan.time,
+            &folder,
+            &self
+                .run
+                .log
+                .without(&self.run.recovery.lock().unscripted_us()),
+            driven,
+            plan.threads(),
+            self.steering.warm_up,
+            self.nodes.starts_synced(),
+        );
+    }
+
+    /// Records which classes of faults a run has tried, and which stated timers it has outlasted. Only the kinds
+    /// that were `effective` count.
+    pub(super) fn count_faults(&mut self, effective: &Coverage) {
+        let mut faults = self.run.log.injected().to_vec();
+        faults.retain(|(_, it)| {
+            it.is_end()
+                || effective
+                    .faults
+                    .get(it.name())
+                    .is_some_and(|kind| kind.count > 0)
+        });
+
+        // A sequential seed has the limits of the next one, in which faults overlap.
+        if let Some(allowed) = self
+            .run
+            .plan
+            .allowed_faults(unrestricted_seed(self.run.seed))
+        {
+            self.steering.classify(&allowed, &faults);
+            let can_extend = self.run.plan.search.shortens && self.run.plan.allows_warm_up();
+            self.steering.feedback.faults.is_limited = !can_extend || allowed.longest_us < u64::MAX;
+        }
+
+        for timer_us in self.run.plan.settings.tables.faults.timers().stated_us {
+            if longest_outage_us(&faults) > timer_us {
+                self.run.evidence.counts.add(
+                    Obligation::Timer {
+                        duration_ms: timer_us / 1_000,
+                    },
+                    1,
+                );
+            }
+        }
+    }
+
+    pub(super) fn into_ended_run(self, mut driven: Driven) -> EndedRun {
+        let run = self.run;
+        let nodes = self.nodes.into_record(&run);
+
+        // Overlapping faults are short on purpose.
+        if run.profile.has_overlap {
+            for fault in driven.faults.faults.values_mut() {
+                fault.too_short = 0;
+            }
+        }
+
+        // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
+        let mut evidence = run.evidence;
+        evidence.omissions.extend(nodes.stop_timeouts);
+
+        let mut feedback = self.steering.feedback;
+        if !run.plan.search.uses(Technique::Feedback) {
+            feedback.branches_until = 0;
+        }
+
+        let ports = &run.plan.settings.ports;
+        let bypass = run.network.bypass(ports);
+        let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
+
+        EndedRun {
+            healed_after: driven.healed_after,
+            took_us: run.log.now_ns.unwrap_or_default() / 1_000,
+            ending: run.failure.unwrap_or_else(|| ending(&driven)),
+            was_shortened: run.is_over.load(Ordering::Relaxed),
+            violations: run.violations,
+            ends: nodes.ends,
+            unused: run.membership.unused(),
+            earlier_crash: None,
+            hang: self.recovery.hang,
+            waits: self.final_rounds.waits,
+            output_waited_us: self.output_waited_us,
+            had_disk_errors: nodes.had_disk_errors,
+            feedback: self.triggers.map(|_| feedback),
+            received: nodes.received,
+            evidence,
+            bypass,
+            traffic: run.network.traffic().into(),
+            faults: driven.faults,
+            log_lengths: nodes.log_lengths,
+            printed: nodes.events,
+            crash_copies: nodes.crash_copies,
+            addresses: run.network.addresses,
+            events: run.log.into_parts().0,
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! The phases of a run, from the start of the nodes to their shutdown.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::run::coverage::Coverage;
+use tribunal_engine::run::system::drive::drive;
+use tribunal_engine::util::log;
+
+use super::Cluster;
+use super::clients::commands::declare_commands;
+use super::context::RunContext;
+use super::triggers::CallTriggers;
+use crate::Time;
+use crate::server::ended_run::EndedRun;
+use crate::server::failure::failed;
+use crate::server::plan::Plan;
+use crate::server::violations::Phase;
+use crate::world::begin_test;
+
+impl Cluster {
+    /// Makes the run of a seed. What programs wrote remains in its folder, and is [judged](crate::server::judge) separately.
+    ///
+    /// # Errors
+    /// If there is no cluster that clients could call.
+    pub(crate) fn run(
+        plan: &Plan,
+        seed: u64,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<EndedRun, Box<Verdict>> {
+        let _span = log::enter_run(seed);
+
+        // Setup. The cluster of the first run has been started before, to see whether there is anything to audit.
+        let mut cluster = match plan.first.take(seed) {
+            Some(cluster) => cluster,
+            None => Self::start(plan, seed, stop).map_err(failed)?,
+        };
+        let (workload, listing) = cluster.prepare_workload()?;
+        let setup_us = cluster.run.now_us();
+        cluster.begin();
+
+        // Operations under faults, then `SystemUnderTest::recover`, then probes and final operations.
+        let options = cluster.drive_options(workload, &listing, setup_us);
+        let mut driven = drive(&mut cluster, options, stop);
+        cluster.save_script(&driven);
+
+        // Late effects.
+        if driven.healed_after.is_some() {
+            cluster.check_listing(&listing);
+            cluster.await_output(stop);
+            cluster.await_steady_nodes(stop);
+        }
+
+        // Evidence, while the nodes still run.
+        cluster.end(&mut driven.faults, stop);
+        cluster.read_while_down(stop);
+
+        cluster.stop();
+        Ok(cluster.into_ended_run(driven))
+    }
+
+    /// Starts the nodes and the clients of a seed.
+    pub(crate) fn start(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Result<Self, String> {
+        let mut cluster = Self::new(plan, seed)?;
+        cluster.set_up(stop);
+        Ok(cluster)
+    }
+
+    fn set_up(&mut self, stop: &dyn Fn() -> bool) {
+        declare_commands(&self.run, &mut self.nodes);
+        self.nodes.start(&mut self.run, stop);
+        if self.run.failure.is_none() && !stop() {
+            run_setup_command(&mut self.run);
+            self.clients.create_table(&mut self.run, stop);
+            self.faults
+                .set_up(&mut self.run, &mut self.nodes, &mut self.clients, stop);
+            self.nodes.watch_leaders(&mut self.run);
+            self.clients.run_first(&mut self.run, &mut self.nodes, stop);
+            self.warm_up(stop);
+            self.nodes.wait_for_leader(&mut self.run, stop);
+        }
+        self.nodes.poll_assertions(&mut self.run);
+    }
+
+    /// Takes the error of a setup that has failed. A failed assertion or a crash is left, because that is a finding of the run.
+    pub(crate) fn take_setup_error(&mut self) -> Option<Verdict> {
+        self.run.failure.take_if(|_| self.run.violations.is_empty())
+    }
+
+    /// Ends the setup, and restarts the clock.
+    fn begin(&mut self) {
+        self.nodes.read_setup_events();
+        self.run.has_begun = true;
+        if self.run.plan.time == Time::Virtual {
+            self.run.supervisor_result(begin_test());
+            self.triggers = self
+                .run
+                .supervisor_result(CallTriggers::begin(self.run.profile.timing));
+            self.run.has_overlap = self.run.profile.has_overlap;
+            if self.run.has_overlap {
+                self.steering.feedback.branches_until = self.run.profile.time_limit_us;
+            }
+        }
+        self.nodes.begin(&mut self.run);
+    }
+
+    /// Judges the recovery, and collects the evidence of nodes and faults.
+    fn end(&mut self, coverage: &mut Coverage, stop: &dyn Fn() -> bool) {
+        self.nodes.end(&mut self.run);
+        self.recovery
+            .judge(&mut self.run, &self.nodes, &self.clients, coverage);
+
+        self.nodes.collect_evidence(&mut self.run, coverage);
+        self.faults.collect_evidence(&mut self.run, coverage);
+        self.nodes.finish_logs(&mut self.run);
+        self.count_faults(coverage);
+
+        self.nodes.await_late_setup(&mut self.run, stop);
+    }
+
+    /// Kills the clients, stops the nodes as `[stop]` specifies, and reads what they have reported meanwhile.
+    pub(crate) fn stop(&mut self) {
+        self.clients.stop(&mut self.run);
+        self.nodes.stop_helpers();
+        self.faults.stop();
+
+        self.run.phase = Phase::Shutdown;
+        self.nodes.shut_down(&mut self.run);
+    }
+}
+
+fn run_setup_command(run: &mut RunContext) {
+    let settings = Arc::clone(&run.plan.settings);
+    let Some(setup) = &settings.tables.setup else {
+        return;
+    };
+    let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
+    let start = run.program(None, setup.command.get_ref(), &BTreeMap::new(), "setup");
+    if let Err(why) = start.and_then(|start| start.run(timeout)) {
+        let mut sentences = vec![format!("[setup] failed: {why}")];
+        let mut words = setup.command.get_ref().iter();
+        sentences.extend(words.find_map(|word| settings.path_hint(word.get_ref())));
+        run.failure = Some(run.script_failed(sentences, &run.log_path("setup")));
+    }
+}

@@ -1,0 +1,143 @@
+//! Chooses the operations that the engine drives against a cluster.
+
+use std::sync::Arc;
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::plan::generator::{Call, once, phases, seq, sleep};
+use tribunal_engine::plan::nemesis::Nemesis;
+use tribunal_engine::plan::workload::Workload;
+use tribunal_engine::run::system::drive::{Options, drive};
+use tribunal_engine::util::log;
+use tribunal_histories::EventRecord;
+
+use super::Cluster;
+use crate::ending::{SCRIPTS, attributed_to};
+use crate::server::ablation::EvidenceSource;
+use crate::server::failure::failed;
+use crate::server::plan::Plan;
+use crate::server::plugins::workload::Listing;
+use crate::world::{as_scripted, given_script};
+use crate::{Time, embedded};
+
+/// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
+const FINAL_PAUSE_US: u64 = 100_000;
+
+impl Cluster {
+    /// Creates the operations of the run. If the user's program for them fails, the cluster is stopped.
+    pub(super) fn prepare_workload(&mut self) -> Result<(Workload, Listing), Box<Verdict>> {
+        tracing::debug!(target: log::NEMESIS, "{:?}", self.run.profile);
+        self.clients.workload(&self.run).map_err(|why| {
+            self.stop();
+            Box::new(
+                self.run
+                    .failure
+                    .take()
+                    .unwrap_or_else(|| attributed_to(SCRIPTS, failed(why))),
+            )
+        })
+    }
+
+    /// Puts the generators and the nemesis of the run together. `setup_us` is the time that the cluster took to start.
+    pub(super) fn drive_options(
+        &mut self,
+        workload: Workload,
+        listing: &Listing,
+        setup_us: u64,
+    ) -> Options {
+        let (plan, seed) = (&self.run.plan, self.run.seed);
+
+        // After the last fault, the system is left alone for a while. Then everything is read.
+        let settle = sleep(plan.settings.tables.faults.settle_us());
+        let reads = workload.final_generator.back_off(FINAL_PAUSE_US);
+        let mut options = Options {
+            generator: workload.generator.until(Arc::clone(&self.run.is_over)),
+            final_generator: phases([settle, reads]),
+            concurrency: plan.threads(),
+            seed,
+            nemesis: plan.nemesis(seed).expect("the plan was checked"),
+            timeout_us: plan.settings.timeout_us(),
+        };
+
+        if let Some(warm) = plan.warm_options(seed, setup_us, listing.available()) {
+            options.generator = self.steering.warm(warm, options.generator);
+            options.nemesis = Nemesis::default();
+        }
+        let mut options = follow_script(plan, options);
+        options.final_generator = self.run.recovery.extend(options.final_generator);
+        // The final operations of a Rust test already continue until each kind has succeeded.
+        if plan.has_clients() && embedded::host().is_none() {
+            let is_over = Arc::clone(&self.run.is_over);
+            options = self
+                .run
+                .recovery
+                .add_probes(options, plan, listing, is_over);
+        }
+
+        let script = given_script(self.run.plan.time);
+        self.run.is_scripted = script.is_some();
+        self.run.recovery.lock().is_scripted =
+            script.is_some_and(|it| it.workload_until_us.is_none());
+
+        options.final_generator = self.final_rounds.extend(&self.run, options.final_generator);
+        if plan.without_evidence == Some(EvidenceSource::FinalOperations) {
+            options.final_generator = seq([]);
+        }
+        options
+    }
+
+    /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all
+    /// clients have started when the run begins.
+    pub(super) fn warm_up(&mut self, stop: &dyn Fn() -> bool) {
+        if self.run.plan.clients() == 0 {
+            return;
+        }
+        let Some(harmless_call) = self.run.plan.declarations().harmless_call else {
+            // Any operation of this workload may change something, so the clients are only started. In a world, that
+            // takes no time.
+            if self.run.plan.time != Time::Virtual {
+                self.clients.start_all(&mut self.run, stop);
+            }
+            return;
+        };
+        self.call_unrecorded(vec![harmless_call()], stop);
+    }
+
+    /// Makes each client carry out operations that are not part of the history. Returns their events.
+    pub(super) fn call_unrecorded(
+        &mut self,
+        calls: Vec<Call>,
+        stop: &dyn Fn() -> bool,
+    ) -> Vec<EventRecord> {
+        let options = Options {
+            generator: seq(calls.into_iter().map(once)).each_thread(),
+            final_generator: sleep(0),
+            concurrency: self.run.plan.clients(),
+            seed: self.run.seed,
+            nemesis: Nemesis::from_script([]),
+            timeout_us: self.run.plan.settings.timeout_us(),
+        };
+        let recorded = std::mem::take(&mut self.run.log);
+        drive(self, options, stop);
+        std::mem::replace(&mut self.run.log, recorded)
+            .into_parts()
+            .0
+    }
+
+    /// Records if the run has not used all operations that the user's program listed.
+    pub(super) fn check_listing(&mut self, listing: &Listing) {
+        let begun = self.run.recovery.lock().ended_before_heal;
+        self.run.evidence.omissions.extend(listing.omission(begun));
+    }
+}
+
+/// Applies the script of this world, if it has one. Without clients, no operation keeps the run going until its end.
+fn follow_script(plan: &Plan, options: Options) -> Options {
+    let mut options = as_scripted(plan.time, options);
+    if !plan.has_clients()
+        && plan.settings.templates.is_empty()
+        && let Some(script) = given_script(plan.time)
+    {
+        options.generator = seq([sleep(script.healed_us), options.generator]);
+    }
+    options
+}
