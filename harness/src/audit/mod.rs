@@ -149,7 +149,7 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Adds optional faults to the default: `disk` (power failures), `full-disk`, `clock`, `wipe`, `sync-error` and
+    /// Adds optional faults to the default: `disk` (power failures), `full-disk`, `clock`, `wipe`, `reset`, `sync-error` and
     /// `corruption`.
     pub fn survives(mut self, faults: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         self.settings.survives.extend(texts(faults));

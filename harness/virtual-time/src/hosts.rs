@@ -96,6 +96,7 @@ pub(crate) enum Order {
         by: PathBuf,
     },
     Cut(Vec<(Host, Host)>),
+    Reset(Host, Host),
     Disturb(Lateness),
     Duplicate(u32),
     SetClock {
@@ -195,6 +196,19 @@ pub fn replace(file: &Path, by: &Path) -> io::Result<()> {
 /// If this program is not in a world.
 pub fn cut(links: impl IntoIterator<Item = (Host, Host)>) -> io::Result<()> {
     order(&Order::Cut(links.into_iter().collect()))
+}
+
+/// Resets all TCP connections between two hosts. Bytes that are in flight or held back by a cut are lost. Returns whether
+/// there was any connection.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn reset(one: Host, other: Host) -> io::Result<bool> {
+    match order(&Order::Reset(one, other)) {
+        Err(error) if error.kind() == io::ErrorKind::NotConnected => Ok(false),
+        result => result.map(|()| true),
+    }
 }
 
 /// Delays packets between hosts from now on.

@@ -48,6 +48,8 @@ pub enum Effect {
     MessagesBlocked,
     /// A packet fault lost, duplicated or delayed a message.
     MessagesDisturbed,
+    /// A reset broke the connections between two nodes.
+    LinksReset,
     /// A node became a member.
     MembersAdded,
     /// A node ceased to be a member.

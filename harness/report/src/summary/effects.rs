@@ -46,6 +46,7 @@ pub fn effects(evidence: &Evidence, had_partitions: bool) -> Option<Fact> {
             Effect::BitsFlipped => ("bit", "flipped"),
             Effect::FilesTruncated => ("file", "truncated"),
             Effect::MessagesDisturbed => ("message", "hit by packet faults"),
+            Effect::LinksReset => ("link", "reset"),
             Effect::MembersAdded => ("member", "added"),
             Effect::MembersRemoved => ("member", "removed"),
             Effect::MemberChangesFailed => ("membership change", "failed"),

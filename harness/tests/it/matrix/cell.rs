@@ -66,7 +66,7 @@ impl Cell {
             (_, "disk" | "full-disk" | "corruption" | "wipe") => Some("kill"),
             (_, "sync-error") => Some("disk"),
             (_, "kill") => Some("pause"),
-            (_, "pause") => Some("partition"),
+            (_, "pause" | "reset") => Some("partition"),
             (_, "late") => Some("packet"),
             _ => None,
         }

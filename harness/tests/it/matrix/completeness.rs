@@ -89,7 +89,7 @@ fn assert_have_rows(mut found: Vec<String>, rows: &[(&str, &str)], exempt: &[&st
 
 #[test]
 fn every_fault_has_a_column() {
-    // `DISK_ERRORS` is private, but the error for an unknown claim lists all of it.
+    // The error for an unknown claim lists all optional faults.
     let subject = format!(
         "{}survives = [\"?\"]",
         include_str!("programs/subject.toml")

@@ -44,6 +44,7 @@ const MISTAKES: &[Mistake] = &[
     Mistake { name: "installation",   faults: "disk:lose",  nodes: 1, symptom: "the key is lost" },
     Mistake { name: "bit-flip",       faults: "corruption:bit-flip", nodes: 1, symptom: DUPLICATE },
     Mistake { name: "truncation",     faults: "corruption:truncate", nodes: 1, symptom: DUPLICATE },
+    Mistake { name: "reset",          faults: "reset",      nodes: 3, symptom: DUPLICATE },
 ];
 
 const ALL: &[&str] = &[];

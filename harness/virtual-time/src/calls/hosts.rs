@@ -44,6 +44,7 @@ impl Supervisor {
             }
             Order::Log(text) => log!(self, Nemesis, "{}", text.trim_end()),
             Order::Cut(links) => self.kernel.cut(links),
+            Order::Reset(one, other) => self.kernel.reset_between(one, other)?,
             Order::Disturb(lateness) => self.kernel.network.disturb(lateness),
             Order::Duplicate(ppm) => self.kernel.network.duplicated_ppm = ppm,
             Order::SetClock {

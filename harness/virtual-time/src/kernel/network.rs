@@ -10,7 +10,9 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::{Address, Kernel, ObjectId, Packet, Time};
+use nix::errno::Errno;
+
+use super::{Address, Kernel, Link, ObjectId, Packet, Time};
 use crate::draw::KeyedRng;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
 
@@ -210,6 +212,33 @@ impl Kernel {
         }
     }
 
+    /// Resets the established TCP connections between two hosts. Both ends notice that at once, even across a cut.
+    ///
+    /// # Errors
+    ///
+    /// `ENOTCONN` if there is none.
+    pub(crate) fn reset_between(&mut self, one: Host, other: Host) -> Result<(), Errno> {
+        let is_between = |id: &ObjectId| {
+            self.stream(*id).is_some_and(|stream| {
+                let peer = stream.peer.and_then(|peer| self.stream(peer));
+                stream.link == Link::Open
+                    && !stream.other.is_local()
+                    && peer.is_none_or(|it| it.link != Link::Connecting)
+                    && [(one, other), (other, one)]
+                        .contains(&(self.host_of(*id), stream.other_host))
+            })
+        };
+        let ends = Vec::from_iter(self.objects.keys().copied().filter(is_between));
+        if ends.is_empty() {
+            return Err(Errno::ENOTCONN);
+        }
+
+        for id in ends {
+            self.arrive(id, Packet::Reset);
+        }
+        Ok(())
+    }
+
     /// Delivers a packet to an object, unless a cut holds it back.
     pub(super) fn carry(&mut self, id: ObjectId, packet: Packet) {
         let link = self.link_of(id, &packet);
@@ -252,12 +281,28 @@ impl Kernel {
 
 #[cfg(test)]
 mod tests {
-    use nix::errno::Errno;
     use nix::libc;
 
-    use super::super::Link;
     use super::super::connection::tests::{at, connected_between, settle, socket};
     use super::*;
+
+    #[test]
+    fn a_reset_drops_what_a_cut_has_held_back() {
+        let (mut kernel, client, server) = connected_between(1, 2);
+        kernel.cut([(1, 2)]);
+        kernel.write(client, b"held").unwrap();
+        kernel.now += 1_000_000;
+        kernel.advance();
+
+        assert_eq!(kernel.reset_between(1, 3), Err(Errno::ENOTCONN));
+        assert_eq!(kernel.reset_between(2, 1), Ok(()));
+        kernel.cut([]);
+
+        for end in [client, server] {
+            assert_eq!(kernel.read(end, 9), Err(Errno::ECONNRESET));
+        }
+        assert_eq!(kernel.read(server, 9), Ok(Vec::new()));
+    }
 
     #[test]
     fn a_cut_holds_one_direction_back_until_it_is_healed() {

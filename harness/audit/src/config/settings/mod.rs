@@ -544,7 +544,7 @@ workloads = ["register"]
         x/a.toml, line 10: client.workloads is empty; list at least one workload
         x/a.toml, line 12: unknown signal `USR9`; expected one of: TERM, INT, QUIT, HUP, KILL
         x/a.toml, line 12: `host` is a built-in placeholder; choose another name for the parameter
-        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption, sync-error
+        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption, reset, sync-error
         x/a.toml, line 12: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
         x/a.toml, line 1: `nodes` must be between 1 and 16
         x/a.toml, line 1: unknown network `radio`; expected one of: loopback, namespaces

@@ -14,6 +14,7 @@ mod proxy;
 mod switch;
 mod virtual_links;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -28,8 +29,10 @@ use tribunal_virtual_time::hosts::{self, NOWHERE};
 use self::addresses::{bind_mount, free_ports, register_host_names, show_own_host_names};
 use self::bypass::FirstBypass;
 use self::firewall::Firewall;
+use self::proxy::PeerConnections;
 use self::switch::Hosts;
 use self::virtual_links::VirtualLinks;
+use super::hosts::host_of_node;
 use super::process::netns::NetworkHost;
 use super::process::owner::Processes;
 use crate::config::network_kind::NetworkKind;
@@ -106,8 +109,13 @@ pub(crate) struct Network {
 /// The mechanism that applies network faults.
 #[derive(Debug)]
 enum Transport {
-    Proxy { bypass: FirstBypass },
-    Switch { hosts: Hosts },
+    Proxy {
+        bypass: FirstBypass,
+        peers: PeerConnections,
+    },
+    Switch {
+        hosts: Hosts,
+    },
     Firewall(Firewall),
     World(VirtualLinks),
 }
@@ -116,12 +124,14 @@ impl Network {
     /// Starts a network on loopback, with a proxy in front of each port.
     pub(crate) fn proxied(setup: &NetworkSetup<'_>) -> io::Result<Self> {
         let (relay, mut addresses) = (Relay::new(setup.seed), setup.loopback_addresses()?);
-        let (proxy_ports, bypass) = proxy::start(&relay, &addresses.listen, setup.processes)?;
+        let peers = PeerConnections::default();
+        let (proxy_ports, bypass) =
+            proxy::start(&relay, &addresses.listen, setup.processes, &peers)?;
         addresses.proxy_ports = proxy_ports;
         Ok(Self {
             relay,
             addresses,
-            transport: Transport::Proxy { bypass },
+            transport: Transport::Proxy { bypass, peers },
         })
     }
 
@@ -175,6 +185,24 @@ impl Network {
             addresses,
             transport: Transport::World(VirtualLinks::new(setup.processes.clone())),
         })
+    }
+
+    /// Resets the connections that these nodes have with any node. Returns the number of pairs of nodes that had one.
+    pub(crate) fn reset(&self, nodes: &BTreeSet<NodeId>) -> io::Result<u64> {
+        let all = NodeId::all(self.addresses.hosts.len());
+        let pairs = all.flat_map(|one| NodeId::all(one.index()).map(move |other| (one, other)));
+
+        let mut count = 0;
+        for (one, other) in pairs.filter(|it| nodes.contains(&it.0) || nodes.contains(&it.1)) {
+            count += u64::from(match &self.transport {
+                Transport::World(_) => hosts::reset(host_of_node(one), host_of_node(other))?,
+                Transport::Proxy { peers, .. } => peers.reset(one, other),
+                Transport::Switch { .. } | Transport::Firewall(_) => {
+                    return Err(io::ErrorKind::Unsupported.into());
+                }
+            });
+        }
+        Ok(count)
     }
 
     /// Returns the traffic so far.
@@ -231,7 +259,7 @@ impl Network {
 
     /// Describes a connection that bypassed a partition, if one was found. `ports` has the names of the ports.
     pub(crate) fn bypass(&self, ports: &[String]) -> Option<String> {
-        let Transport::Proxy { bypass } = &self.transport else {
+        let Transport::Proxy { bypass, .. } = &self.transport else {
             return None;
         };
         Some(bypass.get()?.explanation(&self.addresses.listen, ports))

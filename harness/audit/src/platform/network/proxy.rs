@@ -10,14 +10,14 @@
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_histories::NodeId;
@@ -45,6 +45,29 @@ struct ProxyState {
     carrier: Carrier,
     processes: Processes,
     connections: Arc<AtomicU64>,
+    peers: PeerConnections,
+}
+
+/// The link of a connection, and the channel that resets it.
+type PeerConnection = (LinkEnds, oneshot::Sender<()>);
+
+/// The open connections between nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PeerConnections(Arc<Mutex<Vec<PeerConnection>>>);
+
+impl PeerConnections {
+    fn add(&self, connection: PeerConnection) {
+        let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        open.retain(|it| !it.1.is_closed());
+        open.push(connection);
+    }
+
+    /// Resets the connections between two nodes. Returns whether there was any.
+    pub(crate) fn reset(&self, one: NodeId, other: NodeId) -> bool {
+        let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let between = open.extract_if(.., |it| [(one, other), (other, one)].contains(&it.0));
+        between.filter_map(|it| it.1.send(()).ok()).count() > 0
+    }
 }
 
 /// Starts a proxy for each port at which a node listens or will listen. Returns, for each node and port, the port at
@@ -53,11 +76,13 @@ pub(crate) fn start(
     relay: &Relay,
     ports: &[Vec<u16>],
     processes: &Processes,
+    peers: &PeerConnections,
 ) -> io::Result<(Vec<Vec<u16>>, FirstBypass)> {
     let shared = ProxyState {
         carrier: relay.carrier(),
         processes: processes.clone(),
         connections: Arc::default(),
+        peers: peers.clone(),
     };
 
     let bypass = FirstBypass::default();
@@ -107,9 +132,9 @@ async fn look_for_bypass(shared: ProxyState, bypass: FirstBypass) -> Option<()> 
     Some(())
 }
 
-/// Carries both directions of a connection until both have ended.
+/// Carries both directions of a connection until both have ended, or until it is reset.
 async fn carry(
-    stream: TcpStream,
+    mut stream: TcpStream,
     theirs: SocketAddr,
     node: NodeId,
     port: u16,
@@ -125,31 +150,48 @@ async fn carry(
     let links = links.map(|from| [(from, node), (node, from)]);
     let mut conditions = shared.carrier.conditions.clone();
 
-    // To open a connection, packets must pass in both directions.
-    let is_open = conditions.wait_for(|conditions| {
-        let mut links = links.iter().flatten();
-        links.all(|link| conditions.lets_pass(*link))
-    });
-    is_open.await.ok()?;
+    let (resetter, reset) = oneshot::channel();
+    if let Some(ProcessOwner::Node(from)) = caller {
+        shared.peers.add(((from, node), resetter));
+    }
 
-    // If the node is down, it refuses the connection, and we close ours.
-    let to_node = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await;
-    let to_node = to_node.ok()?;
-    let _best_effort = (stream.set_nodelay(true), to_node.set_nodelay(true));
-    let number = shared.connections.fetch_add(1, Ordering::Relaxed);
-    let (from_them, to_them) = stream.into_split();
-    let (from_node, to_node) = to_node.into_split();
-    let direction = |way: usize| Direction {
-        link: links.map(|links| links[way]),
-        caller,
-        key: 2 * number + way as u64,
-        carrier: shared.carrier.clone(),
+    let mut upstream = None;
+    let forward = async {
+        // To open a connection, packets must pass in both directions.
+        let is_open = conditions.wait_for(|conditions| {
+            let mut links = links.iter().flatten();
+            links.all(|link| conditions.lets_pass(*link))
+        });
+        is_open.await.ok()?;
+
+        // If the node is down, it refuses the connection, and we close ours.
+        let to_node = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await;
+        let to_node = upstream.insert(to_node.ok()?);
+        let _best_effort = (stream.set_nodelay(true), to_node.set_nodelay(true));
+        let number = shared.connections.fetch_add(1, Ordering::Relaxed);
+        let (from_them, to_them) = stream.split();
+        let (from_node, to_node) = to_node.split();
+        let direction = |way: usize| Direction {
+            link: links.map(|links| links[way]),
+            caller,
+            key: 2 * number + way as u64,
+            carrier: shared.carrier.clone(),
+        };
+        tokio::join!(
+            direction(0).pass(from_them, to_node),
+            direction(1).pass(from_node, to_them),
+        );
+        Some(())
     };
-    tokio::join!(
-        direction(0).pass(from_them, to_node),
-        direction(1).pass(from_node, to_them),
-    );
-    Some(())
+    tokio::select! {
+        biased;
+        Ok(()) = reset => {}
+        ended = forward => return ended,
+    }
+
+    // Closing a socket with this option sends RST instead of FIN.
+    stream.set_zero_linger().ok()?;
+    upstream?.set_zero_linger().ok()
 }
 
 /// One direction of a connection.
@@ -168,13 +210,13 @@ struct Direction {
 type Piece = (Instant, Vec<u8>);
 
 impl Direction {
-    async fn pass(self, from: OwnedReadHalf, to: OwnedWriteHalf) {
+    async fn pass(self, from: ReadHalf<'_>, to: WriteHalf<'_>) {
         let (pieces, held) = mpsc::channel(HELD_MAX);
         tokio::join!(self.take(from, pieces), self.deliver(to, held));
     }
 
     /// Reads what is sent, and decides when it may arrive. The end of a stream is delayed like everything else.
-    async fn take(&self, mut from: OwnedReadHalf, pieces: mpsc::Sender<Piece>) {
+    async fn take(&self, mut from: ReadHalf<'_>, pieces: mpsc::Sender<Piece>) {
         let mut due = Instant::now();
         for number in 0.. {
             let mut bytes = vec![0; PIECE_BYTES];
@@ -201,7 +243,7 @@ impl Direction {
     }
 
     /// Passes on what is due while the link is not cut, until one of the ends or the relay is gone.
-    async fn deliver(&self, mut to: OwnedWriteHalf, mut held: mpsc::Receiver<Piece>) -> Option<()> {
+    async fn deliver(&self, mut to: WriteHalf<'_>, mut held: mpsc::Receiver<Piece>) -> Option<()> {
         let mut conditions = self.carrier.conditions.clone();
         let is_between_nodes = matches!(self.caller, Some(ProcessOwner::Node(_)));
         while let Some((due, bytes)) = held.recv().await {
@@ -242,13 +284,21 @@ mod tests {
     /// Returns a relay between two nodes, and both ends of a connection to the second node. This process counts as the
     /// first node, or as one of its clients.
     fn connected(owner: ProcessOwner, is_client_cut: bool) -> (Relay, Stream, Stream) {
+        connected_with(owner, is_client_cut, &PeerConnections::default())
+    }
+
+    fn connected_with(
+        owner: ProcessOwner,
+        is_client_cut: bool,
+        peers: &PeerConnections,
+    ) -> (Relay, Stream, Stream) {
         let processes = Processes::new(is_client_cut);
         processes.began(std::process::id(), owner);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let port = listener.local_addr().unwrap().port();
         let relay = Relay::new(7);
         let ports = [vec![1], vec![port]];
-        let (proxy_ports, _) = start(&relay, &ports, &processes).unwrap();
+        let (proxy_ports, _) = start(&relay, &ports, &processes, peers).unwrap();
         let here = Stream::connect((Ipv4Addr::LOCALHOST, proxy_ports[1][0])).unwrap();
         let (there, _) = listener.accept().unwrap();
         (relay, here, there)
@@ -276,6 +326,28 @@ mod tests {
         assert_eq!(here.read(&mut [0]).unwrap(), 0, "the end arrives too");
         let traffic = relay.traffic();
         assert_eq!((traffic.passed, traffic.between_nodes), (3, 3));
+    }
+
+    #[test]
+    fn a_reset_drops_held_bytes_and_spares_clients() {
+        let peers = PeerConnections::default();
+        let _of_client = connected_with(ProcessOwner::Client(N1), true, &peers);
+        assert!(!peers.reset(N1, N2));
+
+        let (relay, mut here, mut there) = connected_with(ProcessOwner::Node(N1), true, &peers);
+        here.write_all(&[1]).unwrap();
+        assert_eq!(hears(&mut there, SOON), Some(1));
+        relay.cut([(N1, N2)]);
+        here.write_all(&[2]).unwrap();
+
+        assert!(peers.reset(N2, N1));
+        for end in [&mut here, &mut there] {
+            end.set_read_timeout(Some(SOON)).unwrap();
+            assert_eq!(
+                end.read(&mut [0]).unwrap_err().kind(),
+                io::ErrorKind::ConnectionReset
+            );
+        }
     }
 
     #[test]

@@ -22,7 +22,7 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{
     Capability, Family, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection,
-    UPGRADE, add_stop_family, add_upgrade_family,
+    ServerFault, UPGRADE, add_stop_family, add_upgrade_family,
 };
 use tribunal_engine::plan::workload;
 use tribunal_histories::NodeId;
@@ -123,6 +123,20 @@ impl Plan {
             all.insert(Capability::Own);
             all
         })
+    }
+
+    /// Checks that the selected faults can be injected.
+    pub fn check_faults(&self) -> Result<(), String> {
+        self.nemesis(0).map_err(|error| error.to_string())?;
+
+        let families = self.nemesis.possible(&self.capabilities());
+        let has_resets = families.iter().any(|it| it.has(ServerFault::Reset));
+        let has_proxies =
+            self.network == NetworkKind::Loopback && self.settings.remote_hosts.is_empty();
+        if has_resets && self.time != Time::Virtual && !has_proxies {
+            return Err("in real time, the fault `reset` needs local nodes on the loopback network; use virtual time, or choose other faults".to_owned());
+        }
+        Ok(())
     }
 
     /// Returns the nemesis of a seed.

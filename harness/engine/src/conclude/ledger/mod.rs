@@ -14,7 +14,7 @@ use tribunal_checkers::Answer;
 use crate::investigate::regression::{Standing, State};
 use crate::judge::evidence::{Effect, Evidence, Omission};
 use crate::judge::obligation::{Cause, Need, Obligation, Row};
-use crate::plan::nemesis::{Capability, STOP};
+use crate::plan::nemesis::{Capability, STOP, without_effect};
 use crate::run::coverage::Coverage;
 use crate::search::sweep::Finish;
 use crate::search::totals::Totals;
@@ -99,6 +99,7 @@ pub(super) fn of_sweep(
         rows.push(of_any_fault(count, &totals.evidence));
     }
     explain_stops(&mut rows, &totals.evidence);
+    explain_idle_faults(&mut rows, &totals.evidence);
     if totals.runs >= THOROUGH_RUNS
         && let Some(subject) = described.last()
     {
@@ -127,6 +128,19 @@ fn of_any_fault(count: u64, evidence: &Evidence) -> Row {
         row.or_because(Cause::NothingBlocked)
     } else {
         row
+    }
+}
+
+/// Gives the rows that lack a fault their cause, if the fault was injected and knows why it had no effect.
+fn explain_idle_faults(rows: &mut [Row], evidence: &Evidence) {
+    for (family, why) in without_effect(evidence) {
+        let is_about_it = |row: &&mut Row| match &row.obligation {
+            Obligation::Fault { name } => name.split(':').next() == Some(family),
+            other => *other == Obligation::AnyFault,
+        };
+        for row in rows.iter_mut().filter(is_about_it) {
+            *row = row.clone().or_because(Cause::NoEffect(why.to_owned()));
+        }
     }
 }
 

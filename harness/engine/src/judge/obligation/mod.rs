@@ -265,6 +265,8 @@ pub enum Cause {
     StopsTimedOut,
     /// No message was sent over a link while it was cut.
     NothingBlocked,
+    /// Faults were injected, but had no effect for this reason.
+    NoEffect(String),
     /// The sweep ended after this many runs or seeds.
     Ended { done: u64, is_out_of_time: bool },
     /// The nodes reported this many events.

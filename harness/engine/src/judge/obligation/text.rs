@@ -54,6 +54,7 @@ impl fmt::Display for Unmet {
                 self.names()
             ),
             Cause::StopsTimedOut => "no graceful stop was tested, because each ended in a kill".to_owned(),
+            Cause::NoEffect(why) => why.clone(),
             Cause::NothingBlocked => {
                 "faults were requested, but none was injected with any effect: no partition blocked a message, so cut links that the nodes use, or run longer".to_owned()
             }

@@ -47,6 +47,8 @@ pub(super) struct Actions<'a> {
     pub(super) family: &'static Family,
     /// The variants that this run allows.
     pub(super) variants: &'a [&'static Variant],
+    /// True if an action may include a partition.
+    pub(super) may_partition: bool,
     pub(super) list: Vec<(Kind, Action, u32)>,
 }
 

@@ -55,7 +55,6 @@ pub use fault::{
     Capability, CorruptionKind, DiskLoss, Fault, MemberChange, PacketRates, ServerFault,
 };
 pub use fault_kind::{FaultKind, OutageKind};
-pub(crate) use faults::DELAY_CAUSE;
 pub use faults::corruption::CORRUPTION;
 pub(crate) use faults::kill::RESTART;
 pub use faults::membership::{MEMBERSHIP, add_membership_family};
@@ -63,6 +62,7 @@ pub use faults::packet::WITHOUT_COPIES;
 pub use faults::stop::{STOP, add_stop_family};
 pub use faults::upgrade::{UPGRADE, add_upgrade_family};
 pub use faults::user::add_family;
+pub(crate) use faults::{DELAY_CAUSE, without_effect};
 pub use faults::{FAMILIES, families_on_request, server_families};
 pub use grudge::Grudge;
 pub use lane::NextFault;

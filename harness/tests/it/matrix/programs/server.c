@@ -254,6 +254,8 @@ static void *serve(void *argument) {
             dprintf(connection, "%ld %s\n", request, ticket);
         } else if (strncmp(line, "NEXT", 4) == 0) {
             enum reply reply = is_issuer ? (issue(relay.last) ? ANSWERED : SILENT) : ask(&relay);
+            // Mistake: takes the previous ticket for the answer if the connection has broken.
+            if (reply == BROKEN && has("reset")) reply = ANSWERED;
             if (reply == BROKEN) break;
             if (reply == ANSWERED && relay.last[0]) dprintf(connection, "+%s\r\n", relay.last);
             else dprintf(connection, "-REFUSED\r\n");

@@ -43,7 +43,7 @@ pub(in crate::matrix) fn compose_arguments(mistakes: &str, nodes: usize) -> Stri
 
 /// Returns the size of the cluster. Only n1 has state, so needless nodes would draw faults away from it.
 fn nodes(trial: Trial) -> usize {
-    let needs_peers = |fault| matches!(fault, "packet" | "partition" | "wipe");
+    let needs_peers = |fault| matches!(fault, "packet" | "partition" | "reset" | "wipe");
     if needs_peers(trial.column) || needs_peers(trial.faults) {
         3
     } else {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::judge::evidence::{Evidence, Omission};
-use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, Target};
+use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, ServerFault, Target};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
 
@@ -41,12 +41,13 @@ impl Faults {
 
         let count = |faults: &[(u64, Fault)]| faults.iter().filter(|it| !it.1.is_end()).count();
         let earlier = run.plan.repeated.as_ref();
-        // A round of `membership` has two steps.
-        let steps = run
-            .plan
-            .schedule
-            .iter()
-            .map(|it| 1 + usize::from(it.family.changes_members()));
+        // A round of `membership` or `reset` has two steps, and no end.
+        let steps = run.plan.schedule.iter().map(|it| {
+            1 + usize::from(
+                it.family.changes_members()
+                    || it.family.has(ServerFault::Reset) && it.duration_us > 0,
+            )
+        });
         let planned = earlier.map_or(steps.sum(), |earlier| count(&earlier.faults));
         let injected = count(run.log.injected());
         if injected < planned && !self.tolerance.has_skipped && run.failure.is_none() {

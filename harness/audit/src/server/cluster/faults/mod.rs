@@ -10,6 +10,7 @@ mod tolerance;
 
 use std::collections::BTreeSet;
 
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{Fault, ServerFault};
 use tribunal_histories::NodeId;
 
@@ -90,6 +91,7 @@ impl Faults {
             ServerFault::Members(change) => self
                 .operator
                 .change_members(run, nodes, clients, change, targets),
+            ServerFault::Reset => reset_connections(run, targets),
             ServerFault::Stop => {
                 each.for_each(|node| nodes.begin_stop(run, StopReason::Stop, node))
             }
@@ -108,7 +110,9 @@ impl Faults {
                     nodes.end_disk_error(run, fault, node)
                 }
                 ServerFault::Stop | ServerFault::Upgrade => nodes.end_stop(run, node),
-                ServerFault::Members(_) => unreachable!("a fault without an end is never active"),
+                ServerFault::Members(_) | ServerFault::Reset => {
+                    unreachable!("a fault without an end is never active")
+                }
             }
         }
     }
@@ -168,5 +172,18 @@ impl Faults {
 
     pub(super) fn stop(&mut self) {
         self.operator.disconnect();
+    }
+}
+
+fn reset_connections(run: &mut RunContext, targets: &BTreeSet<NodeId>) {
+    let reset = run
+        .network
+        .reset(targets)
+        .map_err(|error| format!("cannot reset connections: {error}"));
+    let links = run.ok_or_abort(reset).unwrap_or(0);
+
+    run.evidence.count(Effect::LinksReset, links);
+    if links == 0 {
+        run.note_idle(ServerFault::Reset.name());
     }
 }

@@ -22,6 +22,7 @@ pub(super) mod membership;
 pub(super) mod packet;
 pub(super) mod partition;
 mod pause;
+mod reset;
 pub(super) mod stop;
 mod sync_error;
 pub(super) mod upgrade;
@@ -38,6 +39,7 @@ use super::family::{Family, PlanRound};
 use super::fault::{CorruptionKind, DiskLoss, Fault, MemberChange, ServerFault};
 use super::fault_kind::FaultKind;
 use super::node_names::NodeNames;
+use crate::judge::evidence::Evidence;
 use crate::run::system::SystemUnderTest;
 
 /// The [cause](FaultKind::cause) of all faults that only make something late.
@@ -91,6 +93,11 @@ trait Package {
         Some(())
     }
 
+    /// Says why the family's faults had no effect, if the evidence shows that more of them would not help.
+    fn explain_no_effect(&self, _: &Evidence) -> Option<&'static str> {
+        None
+    }
+
     /// Adds the ways in which a search uses the family.
     fn add_actions(&self, actions: &mut Actions<'_>) {
         actions.add_variants(Kind::Noise);
@@ -128,6 +135,7 @@ const OF_SERVERS: &[&dyn Package] = &[
     &MemberChange::Add,
     &sync_error::SyncErrors,
     &CorruptionKind::Sector,
+    &reset::Resets,
 ];
 
 /// Lists the built-in families that only servers have.
@@ -140,7 +148,22 @@ pub fn families_on_request() -> impl Iterator<Item = &'static Family> {
     OF_SERVERS.iter().flat_map(|it| it.on_request())
 }
 
+/// Lists the families whose faults had no effect for a known reason, with that reason.
+pub(crate) fn without_effect(
+    evidence: &Evidence,
+) -> impl Iterator<Item = (&'static str, &'static str)> {
+    OF_SERVERS
+        .iter()
+        .filter_map(|it| Some((it.family().name, it.explain_no_effect(evidence)?)))
+}
+
 impl Family {
+    /// Returns whether it injects this built-in fault.
+    #[doc(hidden)]
+    pub fn has(&self, fault: ServerFault) -> bool {
+        !self.is_user_defined() && self.strikes.contains(&fault.name())
+    }
+
     pub(super) fn add_actions(&self, actions: &mut Actions<'_>) {
         if let Some(PlanRound::User(fault, _)) = self.variants.first().map(|it| it.plan) {
             return fault.add_actions(actions);
@@ -188,6 +211,7 @@ impl Fault {
                 ServerFault::User(fault) => fault,
                 ServerFault::Corruption(kind) => kind,
                 ServerFault::Members(change) => change,
+                ServerFault::Reset => &reset::Resets,
                 ServerFault::Stop => &stop::Stops,
                 ServerFault::SyncError => &sync_error::SyncErrors,
                 ServerFault::Upgrade => &upgrade::Upgrades,

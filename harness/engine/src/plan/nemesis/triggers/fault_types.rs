@@ -51,6 +51,7 @@ impl AllowedFaults {
             let mut actions = Actions {
                 family,
                 variants,
+                may_partition: self.nodes > 1 && self.has("partition"),
                 list: Vec::new(),
             };
             family.add_actions(&mut actions);

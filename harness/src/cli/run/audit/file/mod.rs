@@ -89,7 +89,7 @@ pub(crate) struct Args {
 
     /// Faults, separated by commas, or all, swarm or none; see `tribunal list faults`
     ///
-    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, sync-error and
+    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, reset, sync-error and
     /// corruption only if the file lists them in faults.survives, or if you add them, as in all,disk. Without this flag,
     /// the file's [[schedule]] is used if it has one.
     #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "all")]

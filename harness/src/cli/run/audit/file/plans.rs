@@ -431,7 +431,7 @@ impl Args {
                 omissions: omissions.clone(),
                 trial: None,
             };
-            plan.nemesis(0).map_err(Failure::usage)?;
+            plan.check_faults().map_err(Failure::usage)?;
             Ok(plan)
         };
         let plans = names
