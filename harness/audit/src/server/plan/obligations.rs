@@ -8,7 +8,7 @@ use tribunal_checkers::CheckerEntry;
 use tribunal_checkers::properties::property;
 use tribunal_engine::judge::CLUSTER_PROPERTIES;
 use tribunal_engine::judge::obligation::{Need, Obligation};
-use tribunal_engine::plan::nemesis::{Capability, Family, Selection, UPGRADE};
+use tribunal_engine::plan::nemesis::{Capability, Family, Selection, ServerFault};
 use tribunal_engine::plan::workload::large_values::SIZES;
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -181,10 +181,9 @@ impl Plan {
             ));
         }
 
-        let is_user_defined = |name| settings.tables.faults.own_named(name).is_some();
         let is_named = matches!(self.nemesis, Selection::Families(_));
         for family in self.nemesis.possible(&capabilities) {
-            if family.name == UPGRADE && !is_user_defined(UPGRADE) {
+            if family.has(ServerFault::Upgrade) {
                 // A schedule names the nodes to upgrade.
                 let is_drawn = self.schedule.is_empty() && self.repeated.is_none();
                 let need = if is_named && is_drawn {
@@ -200,7 +199,7 @@ impl Plan {
             } else if !is_named {
                 let need = if self.added.iter().any(|it| it.name == family.name) {
                     Need::Required
-                } else if is_user_defined(family.name) || family.changes_members() {
+                } else if family.is_user_defined() || family.changes_members() {
                     Need::Reported
                 } else {
                     Need::Listed

@@ -75,7 +75,8 @@ impl Family {
     }
 
     /// Returns whether the user's programs carry out its faults.
-    pub(super) fn is_user_defined(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_user_defined(&self) -> bool {
         self.variants
             .iter()
             .any(|it| matches!(it.plan, PlanRound::User(..)))
