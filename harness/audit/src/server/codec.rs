@@ -139,9 +139,6 @@ pub(crate) fn completion(
     result.map(|value| (Kind::Ok, value)).map_err(wrong)
 }
 
-/// The operations that the built-in client takes for reads.
-pub(crate) const READS: [&str; 4] = ["read", "local-read", "poll", "assign"];
-
 #[cfg(test)]
 mod tests {
     use tribunal_engine::plan::workload::{Entry, System};

@@ -98,10 +98,12 @@ fn run_database(settings: &Settings, workload: &str, variables: &[String]) -> Re
         Task::AwaitTable => database_client::await_table(client, settings.health_timeout()),
         Task::Remove => database_client::remove_at_end(client),
         Task::Operations | Task::Leader => {
+            let declarations = settings.tables.declarations(workload);
             let served = serve(|call| {
+                let operation = declarations.of(call["f"].as_str().unwrap_or_default());
                 outcome(
                     client.perform(call),
-                    call["f"] == "read",
+                    operation.never_updates(),
                     client.take_unframed(),
                 )
             });
@@ -163,7 +165,11 @@ impl<'a> Client<'a> {
     fn perform(&mut self, call: &Json) -> Json {
         let function = call["f"].as_str().unwrap_or_default();
         // A read has no effect in any case.
-        let is_read = super::codec::READS.contains(&function);
+        let is_read = self
+            .tables
+            .declarations(self.workload)
+            .of(function)
+            .never_updates();
         let result = match self.tables.operation.get(function) {
             Some(operation) => self.request(operation, call, is_read),
             None => Err(Error::Definite(format!(
