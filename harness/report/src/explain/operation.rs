@@ -1,6 +1,7 @@
 //! Describes a client's operation in a few words: `write x 6`, `read x → nil`, `r x → [1 2], append y 3`.
 
 use tribunal_checkers::CheckerEntry;
+use tribunal_engine::plan::declarations::{Effect, effect_of};
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 /// How many elements of a list are shown. The last ones are chosen.
@@ -11,9 +12,6 @@ const STEP_MAX: usize = 44;
 
 /// Where an operation is cut, in characters.
 const WORDS_MAX: usize = 64;
-
-/// Operations that have neither an argument nor a result. For all others without an argument, nil is a result.
-const WITHOUT_RESULT: [&str; 5] = ["acquire", "release", "lock", "unlock", "delete"];
 
 /// Describes what a client asked for.
 pub fn asked(history: &History, operation: &Operation) -> String {
@@ -56,10 +54,7 @@ pub(super) fn answered(history: &History, operation: &Operation) -> String {
     match operation.outcome {
         Outcome::Fail => "failed".to_owned(),
         Outcome::Info => "no answer".to_owned(),
-        Outcome::Ok
-            if output.is_nil()
-                && WITHOUT_RESULT.contains(&history.function(operation.function)) =>
-        {
+        Outcome::Ok if output.is_nil() && effect_of(history, operation) == Effect::Update => {
             "ok".to_owned()
         }
         Outcome::Ok if history.value(operation.input).is_nil() => brief(&output, WORDS_MAX),

@@ -64,6 +64,9 @@ pub(super) fn judge(
         }
     };
     prepare(plan, &mut run);
+    if plan.has_own_workload() {
+        plan.declarations().annotate(&mut run.events);
+    }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
     let judge = Judge {

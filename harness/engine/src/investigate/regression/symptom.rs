@@ -16,6 +16,7 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::judge::anomaly::{Anomaly, decisive};
 use crate::judge::{Outcomes, SIGNATURE, violated_by};
+use crate::plan::declarations::{Effect, effect_of};
 
 const LOST: &str = "lost write";
 const STALE: &str = "stale or inconsistent result";
@@ -156,7 +157,7 @@ fn of_result(history: &History, anomaly: &Anomaly) -> &'static str {
     };
     let (input, output) = (history.value(wrong.input), history.value(wrong.output));
     let observed = match (input.as_items(), output.as_items()) {
-        (Some([from, _]), _) if history.function(wrong.function) == "cas" => {
+        (Some([from, _]), _) if effect_of(history, &wrong) == Effect::CompareAndSet => {
             std::slice::from_ref(from)
         }
         (_, Some(items)) => items,

@@ -6,9 +6,8 @@ use tribunal_checkers::verdict::Core;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::Anomaly;
+use crate::plan::declarations::{Effect, effect_of};
 use crate::run::fault_spans::fault_spans;
-
-const READS: [&str; 3] = ["read", "r", "get"];
 
 /// Operations that replace the value of an object.
 const WRITES: [&str; 3] = ["write", "w", "put"];
@@ -23,11 +22,17 @@ fn is(history: &History, operation: &Operation, names: &[&str]) -> bool {
     names.contains(&history.function(operation.function))
 }
 
+fn is_read(history: &History, operation: &Operation) -> bool {
+    effect_of(history, operation) == Effect::Read
+}
+
 /// Returns the expected and the new value of a compare-and-set.
 fn swap(history: &History, operation: &Operation) -> Option<(Value, Value)> {
     let input = history.value(operation.input);
     match input.as_items()? {
-        [from, to] if is(history, operation, &["cas"]) => Some((from.clone(), to.clone())),
+        [from, to] if effect_of(history, operation) == Effect::CompareAndSet => {
+            Some((from.clone(), to.clone()))
+        }
         _ => None,
     }
 }
@@ -59,7 +64,7 @@ fn lacks(found: &Value, element: &Value) -> bool {
 /// Classifies a read that returned too little, by the write that it missed.
 pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
     let read = history.operation(core.impossible)?;
-    if !is(history, &read, &READS) || read.outcome != Outcome::Ok {
+    if !is_read(history, &read) || read.outcome != Outcome::Ok {
         return None;
     }
     let found = history.value(read.output);
@@ -110,7 +115,7 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         return Some(stale(write));
     }
 
-    let differs = |other: &&Operation| is(history, other, &READS) && other.output != read.output;
+    let differs = |other: &&Operation| is_read(history, other) && other.output != read.output;
     let earlier = before
         .iter()
         .find(differs)
@@ -123,7 +128,7 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
 
 /// Returns the value that a register holds right after a successful operation.
 fn value_after(history: &History, operation: &Operation) -> Option<Value> {
-    if is(history, operation, &READS) {
+    if is_read(history, operation) {
         Some(history.value(operation.output))
     } else if is(history, operation, &WRITES) {
         Some(history.value(operation.input))
@@ -142,7 +147,7 @@ fn overwrites(history: &History, operation: &Operation, value: &Value) -> bool {
             && other.returned.is_some_and(|end| end < operation.invoked)
             && value_after(history, &other).as_ref() == Some(value)
     };
-    let stores_another = !is(history, operation, &READS)
+    let stores_another = !is_read(history, operation)
         && value_after(history, operation).is_some_and(|stored| stored != *value);
     let swaps_it = swap(history, operation).is_some_and(|(from, _)| from == *value);
 
@@ -161,7 +166,7 @@ fn is_lost(history: &History, read: &Operation, write: &Operation) -> bool {
 
     let mut last_read = read.invoked;
     for other in others {
-        if !is(history, &other, &READS) {
+        if !is_read(history, &other) {
             if !is(history, &other, &ADDS) && ends_after(&other, write.invoked) {
                 return false;
             }
@@ -183,7 +188,7 @@ fn is_final(history: &History, event: usize) -> bool {
     let mut later = history.operations().filter(|other| other.invoked > event);
     let mut ends = fault_spans(history).into_iter().map(|fault| fault.ended);
 
-    later.all(|other| is(history, &other, &READS))
+    later.all(|other| is_read(history, &other))
         && ends.all(|end| end.is_some_and(|end| end < event))
 }
 
@@ -195,7 +200,7 @@ fn observed(history: &History, observer: &Operation) -> Value {
 /// Returns the last update that may have stored the value which a read or a compare-and-set has found.
 pub(super) fn last_writer(history: &History, observer: &Operation) -> Option<usize> {
     let seen = observed(history, observer);
-    let is_observer = is(history, observer, &READS) || swap(history, observer).is_some();
+    let is_observer = is_read(history, observer) || swap(history, observer).is_some();
     if !is_observer || seen.is_nil() {
         return None;
     }
@@ -207,7 +212,7 @@ pub(super) fn last_writer(history: &History, observer: &Operation) -> Option<usi
         it.key == observer.key
             && it != observer
             && it.outcome != Outcome::Fail
-            && !is(history, it, &READS)
+            && !is_read(history, it)
             && value_after(history, it).as_ref() == Some(&seen)
     });
     writers.last().map(|it| it.invoked)

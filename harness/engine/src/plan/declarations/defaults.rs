@@ -80,6 +80,16 @@ pub fn usual_name(function: &str) -> &str {
     }
 }
 
+/// Returns the effect that reports assume for an undeclared name, in a history that any tool may have written.
+pub(super) fn in_histories(function: &str) -> Effect {
+    match function {
+        "read" | "r" | "get" => Effect::Read,
+        "cas" => Effect::CompareAndSet,
+        "acquire" | "release" | "lock" | "unlock" | "delete" => Effect::Update,
+        _ => Effect::Unknown,
+    }
+}
+
 /// Guesses whether an operation reads where there is no workload, as in a trace: `read`, `lease-read`, `read_all`.
 pub fn is_named_read(function: &str) -> bool {
     function.starts_with(READ.name) || function.ends_with(READ.name)

@@ -6,8 +6,10 @@
 
 pub mod defaults;
 mod operation;
+mod recorded;
 
 pub use self::operation::{Effect, Operation, Returns, is_read_step};
+pub use self::recorded::effect_of;
 use crate::plan::generator::Call;
 
 /// The declared operations of a workload, and the properties that they have together.
