@@ -143,7 +143,7 @@ fn a_fix_does_not_pass_if_it_moves_the_data_out_of_reach() {
     let program = place.read("store.py");
     place.write(
         "store.py",
-        program.replace(r#"Path("log")"#, "Path(os.environ['OUTSIDE'])"),
+        program.replace(r#""log""#, "os.environ['OUTSIDE']"),
     );
     for entry in [place.read(FILE), "0 subject.toml\n".to_owned()] {
         place.write(FILE, entry);

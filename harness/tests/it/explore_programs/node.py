@@ -4,11 +4,13 @@ import json
 import os
 import sys
 import time
-from pathlib import Path
 
 mode = sys.argv[1]
-file = Path(os.environ["TRIBUNAL_NODE_DIR"], "value")
-value = int(file.read_text()) if file.exists() else None
+path = os.path.join(os.environ["TRIBUNAL_NODE_DIR"], "value")
+value = None
+if os.path.exists(path):
+    with open(path) as file:
+        value = int(file.read())
 me, count, waiting = "", 0, {}
 elements: set[int] = set()
 leased_at: float | None = None
@@ -88,7 +90,8 @@ for line in sys.stdin:
             emit("vote", term=1, candidate=me)
             emit("role", term=1, role="leader")
         if mode == "durable":
-            file.write_text(str(value))
+            with open(path, "w") as file:
+                file.write(str(value))
     else:
         misbehave()
         reply = {"type": "error", "code": 20} if value is None else {**reply, "value": value}

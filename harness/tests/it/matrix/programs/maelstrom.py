@@ -8,7 +8,6 @@ A mistake is named after the fault that exposes it. With `none`, the program is 
 import json
 import os
 import sys
-from pathlib import Path
 
 MISTAKE = sys.argv[1]
 WINDOW = 6
@@ -18,7 +17,7 @@ def count_start() -> int:
     # Mistake: stores nothing.
     if MISTAKE == "kill":
         return 1
-    with Path(os.environ["TRIBUNAL_NODE_DIR"], "starts").open("ab") as starts:
+    with open(os.path.join(os.environ["TRIBUNAL_NODE_DIR"], "starts"), "ab") as starts:
         starts.write(b".")
         return starts.tell()
 
