@@ -231,7 +231,7 @@ mod tests {
             assert_eq!(of(&fault.to_string()), Some((fault.name(), true)));
             assert_eq!(
                 [of(&end), of(earlier_end)],
-                [Some((fault.kind(), false)); 2]
+                [Some((fault.name(), false)); 2]
             );
         }
     }
