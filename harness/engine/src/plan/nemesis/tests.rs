@@ -30,7 +30,7 @@ pub(super) fn context(count: usize) -> NemesisContext {
 #[derive(Debug)]
 struct Cluster {
     context: NemesisContext,
-    lasting: BTreeSet<&'static str>,
+    lasting: BTreeSet<Fault>,
 }
 
 impl Cluster {
@@ -49,10 +49,9 @@ impl Cluster {
             Fault::Pause { nodes } => paused.extend(nodes),
             Fault::Resume { nodes } => paused.retain(|node| !nodes.contains(node)),
             _ => {
-                let kind = fault.name();
-                self.lasting.retain(|fault| !ENDS.contains(&(fault, kind)));
-                let begins = ENDS.iter().any(|(fault, _)| *fault == kind);
-                self.lasting.extend(begins.then_some(kind));
+                self.lasting.retain(|it| !fault.ends(it));
+                self.lasting
+                    .extend((!fault.is_end()).then(|| fault.clone()));
             }
         }
     }
