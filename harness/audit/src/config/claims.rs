@@ -90,6 +90,15 @@ fn register_on_request(name: &str) -> Result<Option<&'static Family>, String> {
         return Ok(Some(known[0]));
     }
 
+    if base
+        .parse::<Selection>()
+        .is_ok_and(|it| it.families()[0].is_user_defined())
+    {
+        return Err(format!(
+            "`{name}` is a built-in fault, but the subject file defines its own `{base}`; use `{base}`, or rename that"
+        ));
+    }
+
     let Some(family) = families_on_request().find(|it| it.name == name) else {
         let names = families_on_request()
             .map(|it| it.name)

@@ -13,7 +13,7 @@ use super::rerun::Rerun;
 use super::symptom::Symptom;
 use crate::judge::Outcomes;
 use crate::plan::nemesis::recorded::held_node;
-use crate::plan::nemesis::{DELAY_CAUSE, Fault, NodeNames, RESTART, STOP};
+use crate::plan::nemesis::{DELAY_CAUSE, Fault, NodeNames, RESTART, STOP, USER_PREFIX};
 use crate::plan::script::{Layout, Script};
 use crate::subject::{Repeat, Subject};
 
@@ -166,7 +166,16 @@ impl Needs {
         let mut narrowed = Self::default();
         for need in &self.0 {
             let is_stop = need == RESTART && script.count(RESTART) == 0 && script.count(STOP) > 0;
-            let need = if is_stop { STOP } else { need };
+            // Earlier releases did not tell a user's fault `delay` from the built-in delays.
+            let qualified = format!("{USER_PREFIX}{need}");
+            let is_user_defined = script.count(need) == 0 && script.count(&qualified) > 0;
+            let need: &str = if is_stop {
+                STOP
+            } else if is_user_defined {
+                &qualified
+            } else {
+                need
+            };
 
             let hits = script.0.iter().filter(|it| it.0.contains(&need));
             let groups: BTreeSet<_> = hits.map(|it| it.1).collect();

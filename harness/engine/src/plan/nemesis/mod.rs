@@ -70,6 +70,7 @@ pub use leases::LeftOut;
 pub use members::Members;
 pub use node_names::NodeNames;
 pub use own_fault::OwnFault;
+pub(crate) use own_fault::USER_PREFIX;
 pub use pace::{Pace, log_uniform};
 pub use packets::PacketFaults;
 pub use patience::RealTime;

@@ -13,6 +13,8 @@ pub struct OwnFault {
     pub name: &'static str,
     /// The kind of the events that end it.
     pub(super) over: &'static str,
+    /// The name where a built-in fault has the plain one: `user restart`.
+    pub(super) qualified: &'static str,
 }
 
 impl OwnFault {
@@ -23,9 +25,13 @@ impl OwnFault {
         *known.entry(name.to_owned()).or_insert_with(|| Self {
             name: name.to_owned().leak(),
             over: format!("{name}{OVER}").leak(),
+            qualified: format!("{USER_PREFIX}{name}").leak(),
         })
     }
 }
+
+/// No subject file can define a fault with a space in its name.
+pub(crate) const USER_PREFIX: &str = "user ";
 
 /// In a history, the end of a user-defined fault has its name with this suffix.
 pub(super) const OVER: &str = " over";

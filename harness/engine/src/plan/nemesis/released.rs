@@ -11,7 +11,7 @@ use tribunal_histories::NodeId;
 use super::context::NemesisContext;
 use super::fault::{DiskLoss, Fault as EngineFault, PacketRates, ServerFault};
 use super::grudge::Grudge;
-use super::own_fault::OwnFault;
+use super::own_fault::{OwnFault, USER_PREFIX};
 
 /// A fault, or the end of one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -183,18 +183,18 @@ impl From<EngineFault> for Fault {
             EngineFault::DiskSpace => Self::DiskSpace,
 
             EngineFault::Server { fault, nodes } => Self::Own {
-                fault: OwnFault::named(fault.name()),
+                fault: fault.released(),
                 nodes,
             },
             EngineFault::ServerEnd(fault) => Self::OwnOver {
-                fault: OwnFault::named(fault.name()),
+                fault: fault.released(),
             },
         }
     }
 }
 
-/// A fault in a file. The name of a built-in fault is read as that fault. If a subject defines its own fault with that
-/// name, its audit calls [`EngineFault::prefer_user_defined`].
+/// A fault in a file. A user-defined `stop` is stored as `user stop`. Earlier releases stored it like the built-in one, so
+/// an audit also calls [`EngineFault::prefer_user_defined`].
 #[derive(Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Stored(Fault);
@@ -206,18 +206,33 @@ impl From<Stored> for EngineFault {
 }
 
 impl From<EngineFault> for Stored {
-    fn from(fault: EngineFault) -> Self {
+    fn from(mut fault: EngineFault) -> Self {
+        if let EngineFault::Server { fault, .. } | EngineFault::ServerEnd(fault) = &mut fault
+            && let ServerFault::User(own) = *fault
+            && ServerFault::named(own.name) != *fault
+        {
+            *fault = ServerFault::User(OwnFault::named(own.qualified));
+        }
         Self(fault.into())
     }
 }
 
 impl ServerFault {
+    fn released(self) -> OwnFault {
+        match self {
+            Self::User(fault) => fault,
+            _ => OwnFault::named(self.name()),
+        }
+    }
+
     /// Returns the fault that has this name in stored files.
     pub(super) fn named(name: &str) -> Self {
         let built_in = Self::BUILT_IN.iter().find(|it| it.name() == name);
-        built_in
-            .copied()
-            .unwrap_or_else(|| Self::User(OwnFault::named(name)))
+        built_in.copied().unwrap_or_else(|| {
+            Self::User(OwnFault::named(
+                name.strip_prefix(USER_PREFIX).unwrap_or(name),
+            ))
+        })
     }
 }
 

@@ -93,7 +93,7 @@ impl Package for Resets {
     }
 
     fn explain_no_effect(&self, evidence: &Evidence) -> Option<&'static str> {
-        (evidence.effect(Effect::LinksReset) == Some(0)).then_some("no reset found an open TCP connection between nodes; if they keep none open, add `partition` or remove `reset`")
+        (evidence.effect(Effect::LinksReset) == Some(0)).then_some("no reset found an open TCP connection between nodes; remove the fault `reset` if they keep none open")
     }
 
     /// A paused node has connections too, and a dead one may have left bytes in a partition.

@@ -1,6 +1,7 @@
 use tribunal_histories::NodeId;
 
 use super::*;
+use crate::plan::nemesis::recorded::is_end_name;
 use crate::plan::nemesis::tests::{context, nodes};
 use crate::plan::nemesis::{Grudge, OwnFault, released};
 
@@ -105,5 +106,12 @@ fn the_name_of_a_user_defined_fault_means_nothing() {
             "{name}"
         );
         assert!(fault.end().unwrap().ends(&fault), "{name}");
+        assert!(
+            !is_end_name(fault.name()) && fault.kind().cause != kill.kind().cause,
+            "{name}"
+        );
+
+        let stored = serde_json::to_string(&fault).unwrap();
+        assert_eq!(serde_json::from_str::<Fault>(&stored).unwrap(), fault);
     }
 }

@@ -3,15 +3,21 @@
 //! For example, a subject file has `[faults.compact]`. From then on, `compact` is a family like any other, and
 //! `--faults compact,partition` draws rounds of both.
 
-use super::Package;
+use super::disk::POWER_FAILURE;
+use super::kill::RESTART;
+use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Actions, Kind};
 use crate::plan::nemesis::added::add;
 use crate::plan::nemesis::family::{Family, PlanRound, Variant};
-use crate::plan::nemesis::fault::{Capability, Fault};
+use crate::plan::nemesis::fault::{Capability, Fault, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::own_fault::OwnFault;
 use crate::plan::nemesis::targets::TARGETS;
 use crate::run::system::SystemUnderTest;
+
+/// The names of built-in events and causes that a subject file may also give to its own faults.
+const BUILT_IN_ENDS: [&str; 3] = ["heal", RESTART, "resume"];
+const BUILT_IN_CAUSES: [&str; 3] = [DELAY_CAUSE, POWER_FAILURE, RESTART];
 
 /// The template of each user-defined family.
 const FAMILY: Family = Family {
@@ -48,7 +54,7 @@ fn family(name: &str, targets: &[&str]) -> Result<Family, String> {
     Ok(Family {
         name: fault.name,
 
-        strikes: vec![fault.name].leak(),
+        strikes: vec![ServerFault::User(fault).name()].leak(),
         variants: variants.leak(),
         ..FAMILY
     })
@@ -60,7 +66,16 @@ impl Package for OwnFault {
     }
 
     fn kind(&self, _: &Fault) -> FaultKind {
+        let unless_taken = |taken: [&str; 3]| {
+            if taken.contains(&self.name) {
+                self.qualified
+            } else {
+                self.name
+            }
+        };
         FaultKind {
+            name: unless_taken(BUILT_IN_ENDS),
+            cause: unless_taken(BUILT_IN_CAUSES),
             end: Some(self.over),
             needs_recovery: true,
             ..FaultKind::named(self.name)
