@@ -78,7 +78,7 @@ pub(super) fn describe(omission: &Omission) -> String {
             counted(*read as u64, "line")
         ),
         Omission::FinalOperationFailed { operation } => {
-            format!("after the faults, no client got an answer to `{operation}`: see its errors in live/SEED/history.jsonl; if it is your own and may be refused, declare it `refusable`")
+            format!("after the faults, no client got an answer to `{operation}`: see its errors in live/SEED/history.jsonl; only one that is declared `refusable` may fail, and another must then succeed")
         }
         Omission::OperationNotRecovered { operation, error, has_never_worked: true, .. } => {
             format!("`{operation}` did not succeed once in a whole run ({error}): check the client, which must answer `fail` if the subject lacks this operation")

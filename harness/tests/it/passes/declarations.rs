@@ -145,3 +145,16 @@ fn a_wrong_declaration_is_an_error() {
             .run_all(&format!("64 audit subject.toml => {error}"));
     }
 }
+
+#[test]
+fn a_declaration_must_agree_with_a_built_in_model() {
+    shop("model = 'register'\nmix = [{ f = 'write' }]\ndeclare.write.effect = 'read'")
+        .run_all("64 audit subject.toml => is an update in the model");
+}
+
+#[test]
+fn a_variant_of_a_built_in_fault_does_not_bypass_the_users_fault() {
+    let subject = SUBJECT.replace("faults = {", "faults = { reset.begin = ['true'],");
+    Place::with("subject.toml", subject + MIX)
+        .run_all("64 audit subject.toml --faults reset:one => defines its own");
+}

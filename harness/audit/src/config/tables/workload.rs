@@ -89,6 +89,30 @@ impl WorkloadTable {
         Ok(())
     }
 
+    /// Refuses a declared read that a built-in model takes for an update. Its timeouts would be recorded as failures.
+    fn check_reads(&self, model: &str) -> Result<(), ConfigError> {
+        let shapes = CheckerEntry::named(model).map_or(&[][..], |it| it.operations);
+        for (name, operation) in self.declare.keys().zip(self.declarations().operations) {
+            let is_update = shapes
+                .iter()
+                .filter(|it| it.names.contains(&operation.name))
+                .any(|shape| {
+                    let usual = Declarations::default().of(shape.names[0]);
+                    !usual.never_updates()
+                        && (shape.output.is_empty() || usual.effect == Effect::Take)
+                });
+            if is_update && operation.never_updates() {
+                return Err(wrong(
+                    name,
+                    format!(
+                        "operation `{name}` is an update in the model `{model}`; change its `effect`"
+                    ),
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns how a declaration conflicts with the rest of the file, if it does.
     fn conflict(&self, operation: Operation, repeats_finals: bool) -> Option<&'static str> {
         let lines = || {
@@ -149,7 +173,10 @@ impl WorkloadTable {
                 );
                 return Err(wrong(model, why));
             }
-            Some(model) => model.get_ref().clone(),
+            Some(model) => {
+                self.check_reads(model.get_ref())?;
+                model.get_ref().clone()
+            }
             None if checkers.is_empty() => {
                 let why = "nothing checks this workload; set its `model`, or add a [checker.NAME] table or a property in [output]";
                 return Err(wrong(name, why));
