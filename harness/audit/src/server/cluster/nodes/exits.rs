@@ -300,9 +300,10 @@ impl Nodes {
     /// Returns whether a node that its policy has restarted must still show that it can stay up.
     pub(crate) fn is_unsteady(&self, run: &RunContext, node: NodeId) -> bool {
         let server = &self.servers[node.index()];
+        let is_steady = server.is_up() && server.began.elapsed() >= Restart::STEADY;
         let exits = self.exits.recorded.get(&node);
         exits.is_some_and(|exits| exit_rules(run, node).is_suspect(exits))
-            && !(server.is_up() && server.began.elapsed() >= Restart::STEADY)
+            && !is_steady
             && !server.has_completed
             && !run.membership.excuses_exit(node)
     }
