@@ -23,7 +23,7 @@ use super::logs::reports::{
 use crate::config::group::Restart;
 use crate::platform::process::exit::fatal_signal;
 
-/// What the status and the output of a process say about its end.
+/// The kind of an exit, derived from its status and output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Manner {
     /// It has chosen to exit, with any code.
@@ -109,7 +109,7 @@ pub(super) enum Judgement {
     /// It has no cluster to take part in.
     Excused,
     RestartByPolicy,
-    /// Its policy would restart it for ever, after exits with 0. That is a mistake in the subject file.
+    /// The node is in a restart loop with exit code 0. That is a mistake in the subject file.
     KeepsSucceeding,
     /// It is a job, and has done its work.
     Completed,
@@ -126,7 +126,7 @@ pub(super) enum Judgement {
     },
 }
 
-/// What the subject file says about the exits of a node.
+/// The subject file's rules for the exits of a node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Rules {
     pub(super) policy: Restart,

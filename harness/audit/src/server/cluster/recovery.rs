@@ -24,7 +24,7 @@ use crate::server::hang::Hang;
 use crate::server::recovery::{GRACE_US, Patience, Problem};
 use crate::{Time, embedded};
 
-/// How long probes are repeated if the file sets no time, and their failure would prove nothing.
+/// Time limit for probes if the file sets none, and their failure would prove nothing.
 const SHORT_WAIT_US: u64 = 15_000_000;
 
 /// Returns the error of an operation as a part of a sentence.

@@ -19,7 +19,7 @@ use crate::server::plugins::workload::Listing;
 use crate::world::{as_scripted, given_script};
 use crate::{Time, embedded};
 
-/// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
+/// Pause before a failed final read is retried, in microseconds.
 const FINAL_PAUSE_US: u64 = 100_000;
 
 impl Cluster {

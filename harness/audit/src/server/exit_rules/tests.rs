@@ -1,3 +1,5 @@
+//! Tables of exits, each with its expected judgement.
+
 use Judgement::*;
 use Manner::{Abort, Code, Defect, Killed};
 

@@ -22,7 +22,7 @@ use crate::server::cluster::context::RunContext;
 /// The only file in a node's folder after the node has lost its disk.
 const REPLACED: &str = "replaced";
 
-/// How long a node may take to exit because its disk was full.
+/// Grace period in which a node may still exit after its disk was full.
 const FULL_DISK_GRACE: Duration = Duration::from_secs(5);
 
 /// The precision of the time from which damage is drawn. A script repeats a fault at nearly the same time.

@@ -72,17 +72,17 @@ pub(crate) struct Nodes {
     ticks: u64,
 }
 
-/// What a bootstrap by the operator means for the nodes.
+/// The stage of the operator's bootstrap, as far as it affects the nodes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BootstrapState {
     Idle,
-    /// They may give up and exit.
+    /// Nodes may give up and exit.
     Active,
-    /// They may exit, and must not be restarted.
+    /// Nodes may exit, and must not be restarted.
     Offline,
 }
 
-/// What the nodes leave for the judge.
+/// The nodes' part of an ended run.
 pub(super) struct NodesRecord {
     pub(super) ends: Vec<NodeEnds>,
     pub(super) stop_timeouts: Vec<Omission>,

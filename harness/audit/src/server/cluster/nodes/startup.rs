@@ -20,7 +20,7 @@ use crate::server::cluster::context::RunContext;
 use crate::server::failure::{failed_with_log, health_check_failed};
 use crate::server::plugins::leader::LeaderWatch;
 
-/// How long to wait for the program that names the leader if there are no faults. Then only a failure of the program
+/// Timeout for the program that names the leader if there are no faults. Then only a failure of the program
 /// matters.
 const LEADER_TIMEOUT_WITHOUT_FAULTS: Duration = Duration::from_millis(500);
 

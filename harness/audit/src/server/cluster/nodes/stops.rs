@@ -28,7 +28,7 @@ pub(crate) enum StopReason {
 /// The graceful stops of a run.
 #[derive(Default)]
 pub(super) struct Stops {
-    /// Why each node was last stopped.
+    /// The reason for each node's last stop.
     reasons: BTreeMap<NodeId, StopReason>,
     /// For each node, the number of `stop` faults after which it exited in time.
     completed: BTreeMap<NodeId, u64>,

@@ -1,3 +1,5 @@
+//! Tests the descriptions, restrictions and stored forms of faults.
+
 use tribunal_histories::NodeId;
 
 use super::*;
