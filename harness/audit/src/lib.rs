@@ -35,6 +35,7 @@ mod config;
 pub mod embedded;
 mod ending;
 mod events;
+mod interference;
 pub mod live;
 pub mod maelstrom;
 mod output;

@@ -4,6 +4,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
+use tribunal_engine::util::machine::Cgroup;
 use tribunal_histories::SortedMap;
 
 use super::interrupted;
@@ -12,6 +13,11 @@ use super::interrupted;
 pub(crate) fn jobs(asked: Option<u16>) -> usize {
     let cores = || thread::available_parallelism().map_or(1, usize::from);
     asked.map_or_else(cores, usize::from)
+}
+
+/// Returns the same for runs of real programs, whose default must also fit the limits of a container.
+pub(crate) fn audit_jobs(asked: Option<u16>) -> usize {
+    asked.map_or_else(|| Cgroup::current().parallel_runs(), usize::from)
 }
 
 /// Works on all items, several at a time, until interrupted. Calls `watch` with each result as soon as it is available.

@@ -70,7 +70,8 @@ pub enum Gap {
 /// Why a world ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ending {
-    /// The first program ended, with an exit code or by a signal.
+    /// The first program ended, with an exit code or by a signal. A SIGKILL from outside the world, to any of its
+    /// processes, kills all of them.
     Exited {
         /// Its exit code.
         code: i32,

@@ -17,6 +17,7 @@ use tribunal_histories::{Event, History, NodeId};
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::{PlanError, runner};
 
+use crate::interference::Interference;
 use crate::live::{ClusterOptions, LiveCluster, capabilities};
 
 /// Real processes take tenths of a second to start and to elect a leader, so faults last that long or longer.
@@ -85,6 +86,7 @@ impl Subject for LivePlan {
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        let interference = Interference::watch();
         let mut evidence = Evidence::default();
         let plan = &self.plan;
         let protocol = runner(plan.protocol).protocol();
@@ -129,7 +131,7 @@ impl Subject for LivePlan {
         let noted = probes.filter_map(|probe| Some((*probe, *cluster.notes.get(*probe)?)));
         outcomes.probes.extend(noted);
         cluster.relay.count_effects(&mut evidence);
-        Observed::new(outcomes, evidence)
+        interference.apply(Observed::new(outcomes, evidence))
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {

@@ -18,6 +18,7 @@ use super::process::NodeProcess;
 use super::script::recorded;
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
+use crate::interference::Interference;
 use crate::platform::pinned::Pinned;
 use crate::world::{as_scripted, feedback, is_warm, keep_script, workload_options};
 
@@ -27,6 +28,7 @@ pub(super) fn run_from(
     setup: WorldSetup,
     stop: &dyn Fn() -> bool,
 ) -> (Observed, MaelstromWorld) {
+    let interference = Interference::watch();
     let _pinned = setup.is_stepped().then(Pinned::to_one_processor);
     let (mut cluster, driven) = run_workload(plan, setup, stop);
     let ended = EndedRun::new(plan, &mut cluster, driven);
@@ -46,7 +48,7 @@ pub(super) fn run_from(
     let trace = |judged: &_| recorded(&mut world, judged);
     let outcomes = ended.outcomes(plan, seed, (history, judged), trace);
     tidy(&world.setup.folder);
-    (outcomes, world)
+    (interference.apply(outcomes), world)
 }
 
 /// Makes the run of a seed. The caller judges it.

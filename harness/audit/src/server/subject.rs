@@ -19,6 +19,7 @@ use super::judge::{check_again, judge};
 use super::plan::Plan;
 use super::violations::MEMBERS;
 use crate::ending::logs_in;
+use crate::interference::Interference;
 use crate::world::{JudgedApart, ValueLimit};
 
 const SUBJECT: &str = "file";
@@ -83,7 +84,9 @@ impl Subject for Plan {
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        self.judge(seed, self.make(seed, stop), stop)
+        let interference = Interference::watch();
+        let run = self.judge(seed, self.make(seed, stop), stop);
+        interference.apply(run)
     }
 
     fn command(&self, seed: u64) -> String {

@@ -15,10 +15,14 @@ use super::recipe::Recipe;
 use super::script::second_part_after;
 use super::snapshots;
 use crate::embedded;
+use crate::interference::{Interference, killed_from_outside};
 use crate::platform::pinned::Pinned;
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
+
+/// The ending of a world in which a process got SIGKILL from outside.
+const KILLED: Ending = Ending::Exited { code: 0, signal: 9 };
 
 /// The log with the standard error of all programs in a world, and of the process that judges it.
 pub(super) const LOG: &str = "world.log";
@@ -35,7 +39,14 @@ pub(super) fn run_and_judge(
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<JudgedRun, String> {
-    let outcome = run_world(recipe, folder, stop)?;
+    let interference = Interference::watch();
+    let outcome = run_world(recipe, folder, stop);
+    interference.check()?;
+    let outcome = outcome?;
+    if outcome.ending == KILLED {
+        return Err(killed_from_outside());
+    }
+
     let (ending, digest) = (
         outcome.ending.clone(),
         Digest::default().then(&*outcome.digest),
@@ -51,7 +62,9 @@ pub(super) fn run_and_judge(
             .to_owned());
     }
 
-    judge(recipe, folder, stop)?;
+    let ended = judge(recipe, folder, stop);
+    interference.check().and(ended)?;
+
     let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
     judged.run.outcomes.digest = digest;
     if recipe.script.is_some() {

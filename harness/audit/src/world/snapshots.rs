@@ -12,6 +12,8 @@ use std::time::Duration;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::{Branch, Error, Outcome, Pause, Snapshot, World};
 
+use crate::interference::Interference;
+
 /// The number of beginnings that are remembered for each processor. Each may have a copy of all nodes' memory.
 const KEPT_PER_PROCESSOR: usize = 2;
 
@@ -159,15 +161,19 @@ fn with_snapshot<T>(
     known.truncate((KEPT_PER_PROCESSOR * processors()).max(KEPT_MIN.load(Ordering::Relaxed)));
     drop(known);
 
+    let take = || {
+        let interference = Interference::watch();
+        let snapshot = match earlier.as_ref().and_then(|it| it.usable()) {
+            Some(snapshot) => snapshot.advance(world, after, stop),
+            None => world.snapshot(after, stop),
+        };
+        // Later runs would inherit a refused thread without knowing of it.
+        interference.check().map_err(io::Error::other).and(snapshot)
+    };
+
     if (is_sure || place.is_some())
         && !beginning.has_failed.load(Ordering::Relaxed)
-        && let Ok(snapshot) =
-            beginning
-                .snapshot
-                .get_or_init(|| match earlier.as_ref().and_then(|it| it.usable()) {
-                    Some(snapshot) => snapshot.advance(world, after, stop),
-                    None => world.snapshot(after, stop),
-                })
+        && let Ok(snapshot) = beginning.snapshot.get_or_init(take)
     {
         match resume(snapshot) {
             Ok(outcome) => return Some(outcome),

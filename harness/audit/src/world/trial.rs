@@ -5,6 +5,7 @@
 //! first run counts like any other, even if a checker cannot judge what clients saw.
 //!
 //! If one of the user's scripts fails, such as a client, that is reported instead. Real time would only hide the mistake.
+//! Nor would it help against a limit of the machine.
 //!
 //! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
@@ -25,6 +26,7 @@ use tribunal_virtual_time::{Ending, REFUSED_CALLS};
 use super::recipe::Recipe;
 use super::{Extras, InVirtualTime, outcomes};
 use crate::ending::{SCRIPTS, STARTUP_SCRIPTS};
+use crate::interference::is_interference;
 
 /// How long a thread may compute without a system call before its run is given up.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
@@ -105,6 +107,7 @@ impl<E: Subject> InVirtualTime<E> {
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
             _ if run.has_script_error() => Ok(run),
+            Judgement::Unknown { why, .. } if is_interference(why) => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
                 Err(why.clone())
             }
@@ -123,6 +126,7 @@ impl<E: Subject> InVirtualTime<E> {
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
             _ if run.has_script_error() => Ok(run),
+            Judgement::Unknown { why, .. } if is_interference(why) => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
             }

@@ -3,7 +3,7 @@
 pub mod command;
 pub mod deadline;
 pub mod log;
-pub mod memory;
+pub mod machine;
 pub mod moment;
 pub mod quantity;
 pub mod spelling;

@@ -50,7 +50,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use tribunal_engine::util::deadline::Deadline;
-use tribunal_engine::util::memory::resident_bytes;
+use tribunal_engine::util::machine::{Cgroup, resident_bytes};
 use tribunal_engine::util::quantity::size;
 use tribunal_exploration::{
     Asked, Budget, Fairness, KINDS_MAX, Limits, Reductions, SearchOptions, Strategy, Timeouts,
@@ -165,7 +165,7 @@ impl<A: Actor> Explore<A> {
             reductions: Reductions::ALL,
             properties: None,
             limits: Limits {
-                memory_bytes: Some(MEMORY_MAX),
+                memory_bytes: Some(Cgroup::current().search_bytes(MEMORY_MAX)),
                 time: Some(TIME_MAX),
                 ..Limits::default()
             },
@@ -323,7 +323,7 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Sets the memory limit of the process, in bytes. The default is 4 GiB.
+    /// Sets the memory limit of the process, in bytes. The default is 4 GiB, or 75% of a container's limit if that is less.
     #[must_use]
     pub fn memory(mut self, bytes: usize) -> Self {
         self.request.limits.memory_bytes = Some(bytes);

@@ -15,6 +15,7 @@ use tribunal_checkers::{
     Answer, CheckRequest, Counterexample, Evidence, Judgement, Limits, check_history,
 };
 use tribunal_engine::subject::Subject;
+use tribunal_engine::util::machine::Cgroup;
 use tribunal_engine::util::quantity::{counted, size};
 use tribunal_histories::{BuildOptions, Format, format};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
@@ -360,22 +361,26 @@ fn run_directory(args: &Args) -> anyhow::Result<String> {
 
 fn machine() -> String {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let cores = counted(cores as u64, "core");
-    let search = size(Limits::default().memory_bytes_max as u64);
-    match memory_bytes() {
-        Some(bytes) => format!(
-            "{cores}, {} of free memory; checking one key may use up to {search}",
-            size(bytes)
-        ),
-        None => format!("{cores}; checking one key may use up to {search} of memory"),
-    }
-}
+    let cgroup = Cgroup::current();
+    let mut facts = vec![counted(cores as u64, "core")];
+    facts.extend(cgroup.describe_memory());
+    facts.extend(
+        cgroup
+            .thread_limit()
+            .map(|it| format!("a limit of {}", counted(it, "thread"))),
+    );
 
-/// Returns the memory that is still available to programs, if the operating system reports it.
-fn memory_bytes() -> Option<u64> {
-    let table = fs::read_to_string("/proc/meminfo").ok()?;
-    let mut lines = table.lines();
-    let size = lines.find_map(|line| line.strip_prefix("MemAvailable:"))?;
-    let kibibytes: u64 = size.trim().strip_suffix(" kB")?.parse().ok()?;
-    Some(kibibytes << 10)
+    let runs = cgroup.parallel_runs();
+    if runs < cores {
+        facts.push(format!(
+            "so audits make {} at a time",
+            counted(runs as u64, "run")
+        ));
+    }
+
+    let search = size(cgroup.search_bytes(Limits::default().memory_bytes_max) as u64);
+    format!(
+        "{}; checking one key may use up to {search}",
+        facts.join(", ")
+    )
 }

@@ -9,7 +9,7 @@ use crate::invocation::{Ended, Place};
 
 const AUDIT: &str = "node.toml --virtual-time --rate 10";
 
-fn place() -> Place {
+pub(super) fn place() -> Place {
     let place = Place::with("node.sh", include_str!("endings/node.sh"));
     place.write("node.toml", include_str!("endings/node.toml"));
     place

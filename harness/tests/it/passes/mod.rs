@@ -7,6 +7,7 @@ mod endings;
 mod inputs;
 mod jobs;
 mod kept;
+mod machine;
 mod mapping;
 mod members;
 mod obligations;

@@ -60,6 +60,7 @@ pub(super) fn kill(
         }
     }
     if kills_itself {
+        supervisor.process_mut(call).expects_kill = true;
         let arguments = [call.process as u64, signal as u64];
         return Ok(Reply::instead(call.canonical, &arguments, After::Nothing));
     }
@@ -138,6 +139,8 @@ pub(super) fn tkill(
         supervisor.force(target.process, signal);
         return Ok(Reply::Result(0));
     }
+
+    supervisor.process_mut(call).expects_kill |= signal == libc::SIGKILL;
     Ok(Reply::KernelThen(After::SignalledThread(thread)))
 }
 

@@ -207,6 +207,8 @@ pub(crate) struct Process {
     pub(crate) is_paused: bool,
     /// True after SIGTERM, or after any signal that the watching program has sent to stop it.
     pub(crate) is_shutting_down: bool,
+    /// True if the kernel may kill it at its own request.
+    pub(crate) expects_kill: bool,
     /// True if its parent has not yet learned from `wait` that `is_paused` has changed.
     pub(crate) has_news: bool,
     /// Its action for SIGSEGV, if that is a handler.

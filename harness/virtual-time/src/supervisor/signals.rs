@@ -14,7 +14,9 @@ use syscalls::Sysno;
 use zerocopy::IntoBytes;
 
 use super::batch::{Batch, finish_call};
+use super::log::log;
 use super::{Awaited, Supervisor, system};
+use crate::Ending;
 use crate::abi::{Sigaction, signal_bit};
 use crate::arch::Registers;
 use crate::kernel::Alarm;
@@ -38,6 +40,25 @@ impl Supervisor {
                 }
             }
         }
+    }
+
+    /// Ends the world if nobody in it has asked for the SIGKILL of a thread, because the run then no longer depends on its
+    /// seed alone. Returns whether it did.
+    pub(super) fn end_if_killed_from_outside(&mut self, id: i32) -> bool {
+        let process = self
+            .threads
+            .get(&id)
+            .and_then(|it| self.processes.get(&it.process));
+        if process.is_none_or(|it| it.expects_kill) {
+            return false;
+        }
+
+        log!(self, Debug, "thread {id} was killed from outside");
+        self.ending = Some(Ending::Exited {
+            code: 0,
+            signal: libc::SIGKILL,
+        });
+        true
     }
 
     fn set_paused(&mut self, process: i32, is_paused: bool) {
@@ -169,6 +190,7 @@ impl Supervisor {
         if system::send_alarm(process, number, alarm).is_err() {
             return;
         }
+        self.processes.get_or_default(process).expects_kill |= alarm.signal == libc::SIGKILL;
         match alarm.thread {
             Some(thread) => self.interrupt_thread(thread),
             None => self.interrupt_process(process),

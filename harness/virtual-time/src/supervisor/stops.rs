@@ -36,6 +36,9 @@ impl Supervisor {
                 Ok(Some(status)) => self.stopped(id, status),
                 // It waits in a loop, or it computed for too long and the world has ended.
                 Ok(None) => {}
+                // An earlier wait has taken its end for a stop. Other threads also vanish in `execve`.
+                Err(_)
+                    if self.processes.contains_key(&id) && self.end_if_killed_from_outside(id) => {}
                 Err(_) => drop(self.remove_thread(id)),
             }
             return;
@@ -65,6 +68,10 @@ impl Supervisor {
             }
             Status::Event(libc::PTRACE_EVENT_EXIT) => self.exits(id),
             Status::Event(event) => self.has_child(id, event),
+            Status::Ended {
+                signal: libc::SIGKILL,
+                ..
+            } if self.end_if_killed_from_outside(id) => {}
             Status::Ended { code, signal } => self.ended(id, code, signal),
         }
     }
@@ -261,10 +268,19 @@ impl Supervisor {
             .filter(|thread| thread.process == process)
             .count();
         let (code, signal) = (status >> 8 & 0xff, status & 0x7f);
+        if signal == libc::SIGKILL && self.end_if_killed_from_outside(id) {
+            return;
+        }
         if threads == 1 || call == libc::SYS_exit_group || signal != 0 {
             self.debug_exit(id, code);
             self.end_process(process, code, signal);
             return;
+        }
+
+        // Linux sends this signal as soon as the thread that has started the child ends.
+        for child in self.processes.values_mut() {
+            child.expects_kill |=
+                child.parent == process && child.parent_death_signal == libc::SIGKILL;
         }
 
         self.meter_thread(id, process);

@@ -97,6 +97,11 @@ impl Supervisor {
                 continue;
             };
 
+            // The end of a first thread is not reported while the others are stopped.
+            if usage.state == 'Z' && self.end_if_killed_from_outside(id) {
+                return Ok(None);
+            }
+
             // A signal can cut a long system call short.
             let avoids_kernel =
                 last.replace(usage.system) == Some(usage.system) && usage.state == 'R';

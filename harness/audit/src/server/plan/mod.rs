@@ -38,6 +38,7 @@ use super::earlier_faults::EarlierFaults;
 use crate::config::network_kind::NetworkKind;
 use crate::config::settings::Settings;
 use crate::config::sql_isolation::SqlIsolation;
+use crate::interference::Interference;
 use crate::live::capabilities;
 use crate::{Availability, Time};
 
@@ -228,7 +229,8 @@ impl Plan {
     /// audit. The error says why not.
     pub fn start_first(&mut self, seed: u64, stop: &dyn Fn() -> bool) -> Result<(), String> {
         let (began, is_reported) = (Instant::now(), Cell::new(false));
-        let mut cluster = Cluster::start(self, seed, &|| {
+        let interference = Interference::watch();
+        let started = Cluster::start(self, seed, &|| {
             if !is_reported.get() && began.elapsed() >= SLOW_START {
                 is_reported.set(true);
                 let timeout_s = self.settings.health_timeout().as_secs_f64();
@@ -243,7 +245,17 @@ impl Plan {
                 ));
             }
             stop()
-        })?;
+        });
+
+        // Such a start says nothing about the subject. The first run tries again, and reports the limit if it meets it too.
+        if interference.check().is_err() {
+            if let Ok(mut cluster) = started {
+                cluster.stop();
+            }
+            return Ok(());
+        }
+
+        let mut cluster = started?;
         if let Some(failure) = cluster.take_setup_error() {
             cluster.stop();
             return Err(match failure.judgement {

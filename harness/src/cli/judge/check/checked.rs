@@ -10,7 +10,7 @@ use tribunal_checkers::{
     Answer, CheckError, CheckRequest, CheckerEntry, DecidingOption, Limits, Verdict, check_history,
     deciding_option, with_first_reads,
 };
-use tribunal_engine::util::memory::resident_bytes;
+use tribunal_engine::util::machine::resident_bytes;
 use tribunal_histories::format::{Mapping, Reading};
 use tribunal_histories::{BuildOptions, Format, Loaded, PartitionBy};
 use tribunal_report::progress::now;

@@ -8,7 +8,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use tribunal_audit::stored_logs::NodeFrom;
 use tribunal_checkers::transactions::level::{Precedence, RequiredLevels};
 use tribunal_checkers::{FailedCas, NilRead};
-use tribunal_engine::util::quantity;
+use tribunal_engine::util::machine::memory_or_auto;
 use tribunal_histories::format::Column;
 use tribunal_histories::{
     EqualTimes, Format, FunctionNames, Order, PartitionBy, ProcessReuse, Value,
@@ -186,14 +186,15 @@ pub(crate) struct Args {
     #[arg(long, alias = "states-max", value_name = "N", help_heading = LIMITS)]
     pub(super) max_states: Option<u64>,
 
-    /// Approximate memory limit for the search of one key, or for a checker that does not search
+    /// Approximate memory limit for the search of one key, or for a checker that does not search.
+    /// `auto` is 1GiB, but at most 75% of a container's limit
     #[arg(
         long,
         alias = "memory-max",
         value_name = "SIZE",
-        default_value = "1GiB"
+        default_value = "auto"
     )]
-    #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
+    #[arg(value_parser = memory_or_auto::<1>, help_heading = LIMITS)]
     pub(super) max_memory: usize,
 
     #[command(flatten)]

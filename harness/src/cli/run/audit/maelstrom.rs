@@ -21,9 +21,10 @@ use super::clock::Clock;
 use super::{
     COMMON_FLAGS, LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, microseconds, milliseconds, nodes,
 };
+use crate::cli::parallel::audit_jobs;
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::seconds;
-use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupted, jobs};
+use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupted};
 
 const HELP: Help = Help {
     examples: &[
@@ -447,7 +448,7 @@ impl Args {
         let limit = clock.wall_timeout(self.limit(clock)?);
         let (default_count, answer) = (self.default_seeds(clock), &self.answer);
         Ok(sweep::Options {
-            jobs: jobs(self.jobs.or(is_real.then_some(1))),
+            jobs: audit_jobs(self.jobs.or(is_real.then_some(1))),
             budget: self.seeds.budget.or(is_usual.then_some(DEFAULT_BUDGET)),
             twice_every: self.check_determinism,
             until_violated: Some(PROTOCOL),

@@ -8,7 +8,7 @@ use clap::{Args as _, FromArgMatches};
 use tribunal_audit::maelstrom::Topology;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_engine::run::coverage::Topic;
-use tribunal_engine::util::quantity;
+use tribunal_engine::util::machine::memory_or_auto;
 use tribunal_exploration::{
     Asked, Atomicity, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
 };
@@ -176,9 +176,10 @@ pub(crate) struct Args {
     #[arg(long, alias = "states", value_name = "N", help_heading = LIMITS)]
     pub(super) max_states: Option<usize>,
 
-    /// The most memory to use. A breadth-first search moves its states to disk before that, and any other stops
-    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "8GiB")]
-    #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
+    /// The most memory to use. A breadth-first search moves its states to disk before that, and any other stops.
+    /// `auto` is 8GiB, but at most 75% of a container's limit
+    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "auto")]
+    #[arg(value_parser = memory_or_auto::<8>, help_heading = LIMITS)]
     pub(super) max_memory: usize,
 
     /// Number of threads. With one, a breadth-first search finds a shortest counterexample

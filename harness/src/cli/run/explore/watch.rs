@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::util::memory::resident_bytes;
+use tribunal_engine::util::machine::resident_bytes;
 use tribunal_engine::util::quantity::{counted, grouped, size};
 use tribunal_report::progress::now;
 

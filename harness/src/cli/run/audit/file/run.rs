@@ -20,11 +20,10 @@ use tribunal_report::progress::{note, now};
 use super::Args;
 use super::plans::Audit;
 use crate::cli::files::corpus;
+use crate::cli::parallel::audit_jobs;
 use crate::cli::run::audit::NODES;
 use crate::cli::run::audit::clock::Clock;
-use crate::cli::{
-    Exit, Failure, Regressions, Resolved, SweepCommand, interrupt, interrupted, jobs,
-};
+use crate::cli::{Exit, Failure, Regressions, Resolved, SweepCommand, interrupt, interrupted};
 
 /// The folder beside the runs with the logs of the last first run that failed in virtual time.
 const FAILED_WORLD: &str = "virtual-time-logs";
@@ -292,7 +291,11 @@ impl Args {
             }
         }
         Ok(sweep::Options {
-            jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
+            jobs: if clock.is_real() {
+                1
+            } else {
+                audit_jobs(self.jobs)
+            },
             ..options
         })
     }

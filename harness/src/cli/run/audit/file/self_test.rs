@@ -25,9 +25,10 @@ use tribunal_report::{Report, summary};
 use super::Args;
 use super::plans::Audit;
 use crate::cli::interrupt::{self, INTERRUPTED};
+use crate::cli::parallel::audit_jobs;
 use crate::cli::report::publish::Publisher;
 use crate::cli::run::audit::clock::Clock;
-use crate::cli::{Exit, Failure, Resolved, interrupted, jobs, unless_interrupted};
+use crate::cli::{Exit, Failure, Resolved, interrupted, unless_interrupted};
 
 /// How many seeds each control gets by default.
 const SEEDS: u64 = 4;
@@ -167,7 +168,11 @@ impl Args {
         seeds.runs = None;
 
         let options = sweep::Options {
-            jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
+            jobs: if clock.is_real() {
+                1
+            } else {
+                audit_jobs(self.jobs)
+            },
             until: Some(Answer::Invalid),
             ..seeds.sweep(SEEDS, clock.wall_timeout(self.limit(audit)), &self.answer)?
         };
