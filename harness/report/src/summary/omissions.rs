@@ -45,7 +45,7 @@ pub(super) fn describe(omission: &Omission) -> String {
             "a scheduled partition cuts no link, because `of` names every node: name only one side".to_owned()
         }
         Omission::SectorRepaired => {
-            "inverted sectors are repaired before the final reads, so lost elements may look stale; flipped bits stay".to_owned()
+            "a damaged file was repaired after its node had served with it, so lost elements may look stale".to_owned()
         }
         Omission::StopTimedOut { node, timeout_ms, .. } => format!(
             "{node} was killed {} ms after its stop signal, so that stop was not graceful: check its handler, or raise timeout_ms in [stop] or stop_grace_period",

@@ -267,3 +267,57 @@ fn a_flipped_bit_stays_if_its_node_serves() {
         audits(&readers(&script, tail), "store.toml --virtual-time", row);
     }
 }
+
+#[needs(cc, shell, ptrace)]
+#[test]
+fn plain_corruption_only_inverts_sectors_of_a_node_without_replicas() {
+    let place = readers("grep -qax complete log || exit 1", "");
+    for (nodes, has_other_kinds) in [(1, false), (3, true)] {
+        let flags = "--virtual-time --faults corruption --time-limit 8 --rate 10";
+        place
+            .run(&format!("audit store.toml {flags} --nodes {nodes}"))
+            .with(0);
+
+        let faults = place.run("logs --kind fault").out;
+        assert_eq!(faults.contains("corruption:"), has_other_kinds, "{faults}");
+    }
+}
+
+/// A set whose node reads its only file at the start. If that is damaged, reads leave out the first element. Every third
+/// addition is refused.
+const FORGETFUL_SET: &str = r#"
+nodes = 1
+parameters.reaction = ":"
+node.command = ["sh", "-c", """
+    mkdir first && echo complete >log
+    grep -qax complete log && from=1 || {{ from=2; {reaction}; }}
+    echo $from >/tmp/from; exec sleep 1000"""]
+health.command = ["true"]
+client.workloads = ["set"]
+client.command = ["python3", "-Suc", """
+import json, sys
+elements = []
+for request in map(json.loads, sys.stdin):
+    if request['f'] != 'add':
+        reply = dict(type='ok', value=elements[open('/tmp/from').read().count('2'):])
+    elif request['value'] % 3:
+        elements.append(request['value'])
+        reply = dict(type='ok')
+    else:
+        reply = dict(type='fail', error='busy')
+    print(json.dumps(reply))"""]
+"#;
+
+#[needs(python3, shell, ptrace)]
+#[test]
+fn a_repair_does_not_bring_back_dropped_elements() {
+    for kind in ["sector", "bit-flip"] {
+        let round = format!("[[schedule]]\nat = '1s'\nfault = 'corruption:{kind}'\nfor = '1s'");
+        let audit =
+            "audit set.toml --virtual-time --time-limit 3 --clients 1 --rate 30 --shrink off";
+        Place::with("set.toml", FORGETFUL_SET.to_owned() + &round).run_all(&format!(
+            "1 {audit} => lost element
+             0 {audit} --set reaction=exit"
+        ));
+    }
+}

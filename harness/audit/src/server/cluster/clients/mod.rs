@@ -204,7 +204,7 @@ impl Clients {
         if kind != Kind::Ok {
             check_outage(run, &value);
         }
-        nodes.note_outcome(run, node, kind);
+        nodes.note_outcome(run, node, kind, &value);
         Completion {
             thread,
             kind,

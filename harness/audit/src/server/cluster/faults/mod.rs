@@ -16,7 +16,7 @@ use tribunal_histories::NodeId;
 
 use self::bootstrap::Bootstrap;
 use self::membership::Operator;
-use self::tolerance::{Tolerance, limit_corruption};
+use self::tolerance::{Tolerance, limit_corruption, spare_only_copy};
 use super::clients::Clients;
 use super::context::RunContext;
 use super::nodes::Nodes;
@@ -53,6 +53,7 @@ impl Faults {
         mut fault: Fault,
     ) -> Option<Fault> {
         fault.prefer_user_defined(|name| run.plan.settings.tables.faults.own_named(name).is_some());
+        spare_only_copy(run, &self.active, &mut fault);
         if !fault.is_end() {
             if run.now_us() < nodes.quiet_until_us() || self.bootstrap.is_active() {
                 return None;

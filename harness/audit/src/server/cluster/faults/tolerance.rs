@@ -3,9 +3,11 @@
 //! For example, a cluster of three has `down_max = "minority"`. n1 was restarted 2 ms ago, and has served no client since.
 //! So it still counts as down, and `kill n1 n2` is reduced to `kill n1`.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::judge::evidence::{Effect, Omission};
-use tribunal_engine::plan::nemesis::{Fault, MemberChange, Selection, ServerFault};
-use tribunal_histories::NodeSet;
+use tribunal_engine::plan::nemesis::{CorruptionKind, Fault, MemberChange, Selection, ServerFault};
+use tribunal_histories::{NodeId, NodeSet};
 
 use crate::config::tables::faults::DownMax;
 use crate::config::tables::membership::Data;
@@ -181,6 +183,44 @@ fn possible_change(run: &RunContext, kind: MemberChange, nodes: NodeSet) -> Opti
     };
     let nodes = membership.roster.possible(kind, nodes.and(membership.pool));
     (!nodes.is_empty()).then(|| kind.at(nodes))
+}
+
+/// Turns other damage into an inverted sector at a node without replicas, unless the user has named its kind. Such a node
+/// cannot tell a damaged end of its log from a torn write. The end of an `active` fault is adapted likewise.
+pub(super) fn spare_only_copy(
+    run: &RunContext,
+    active: &BTreeSet<(ServerFault, NodeId)>,
+    fault: &mut Fault,
+) {
+    const SECTOR: ServerFault = ServerFault::Corruption(CorruptionKind::Sector);
+
+    let (damage, targets) = match fault {
+        Fault::Server {
+            fault: damage @ ServerFault::Corruption(_),
+            nodes,
+        } => (damage, nodes.clone()),
+        Fault::ServerEnd(damage @ ServerFault::Corruption(_))
+            if active.iter().all(|it| it.0 != *damage) =>
+        {
+            let inverted = active.iter().filter(|it| it.0 == SECTOR);
+            (damage, inverted.map(|it| it.1).collect())
+        }
+        _ => return,
+    };
+
+    let plan = &run.plan;
+    let families = plan.nemesis.possible(&plan.capabilities());
+    if run.is_scripted
+        || plan.repeated.is_some()
+        || families.iter().any(|it| it.name == damage.name())
+    {
+        return;
+    }
+
+    let sets = plan.replica_sets(NodeSet::EMPTY);
+    if targets.iter().any(|node| sets.contains(&vec![*node])) {
+        *damage = SECTOR;
+    }
 }
 
 /// Reduces a corruption to the nodes whose files may be damaged now. Other faults stay as they are.

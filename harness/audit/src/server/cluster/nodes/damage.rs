@@ -16,8 +16,10 @@ pub(super) struct Damage {
     pub(super) was_full: BTreeMap<NodeId, Instant>,
     /// The nodes whose disks have errors, each with its fault. They may exit too.
     pub(super) failing: Vec<(ServerFault, NodeId)>,
-    /// The nodes that have served since their last corruption, each with whether all operations have succeeded since.
+    /// The nodes that have served since their last corruption, each with whether all failures since were usual ones.
     pub(super) serving: BTreeMap<NodeId, bool>,
+    /// The errors with which operations were refused before any fault, without their numbers.
+    pub(super) usual_errors: BTreeSet<String>,
     /// The nodes whose corruption was not repaired.
     pub(super) lasting: NodeSet,
     /// The nodes that have exited because of lasting damage, and stay down.

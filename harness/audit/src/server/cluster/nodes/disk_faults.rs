@@ -10,7 +10,7 @@ use std::{fs, io};
 
 use tribunal_engine::judge::evidence::{Effect, Omission};
 use tribunal_engine::plan::nemesis::{CORRUPTION, CorruptionKind, DiskLoss, ServerFault};
-use tribunal_histories::{Kind, NodeId, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Nodes;
@@ -18,6 +18,7 @@ use super::machines::boot;
 use crate::config::tables::faults::DownMax;
 use crate::platform::disk::{DiskOrder, clear};
 use crate::server::cluster::context::RunContext;
+use crate::server::logs::reports::template;
 
 /// The only file in a node's folder after the node has lost its disk.
 const REPLACED: &str = "replaced";
@@ -157,9 +158,25 @@ impl Nodes {
     }
 
     /// Records whether damaged nodes serve. A node without clients is judged by the operations at all others.
-    pub(super) fn note_service(&mut self, run: &RunContext, asked: NodeId, kind: Kind) {
+    pub(super) fn note_service(
+        &mut self,
+        run: &RunContext,
+        asked: NodeId,
+        kind: Kind,
+        value: &Value,
+    ) {
         if kind == Kind::Ok && self.servers[asked.index()].is_healthy() {
             self.disks.copier.note_recovery(asked);
+        }
+
+        // A refusal that also occurs without faults does not show that a node has noticed its damage.
+        if kind == Kind::Fail && run.has_begun {
+            let error = template(&value.to_string());
+            if run.log.injected().is_empty() {
+                self.damage.usual_errors.insert(error);
+            } else if self.damage.usual_errors.contains(&error) {
+                return;
+            }
         }
 
         for &(_, node) in &self.damage.failing {
@@ -198,15 +215,16 @@ impl Nodes {
 
         if let ServerFault::Corruption(kind) = fault {
             self.disks.order(run, node, &DiskOrder::Sync);
+            let may_hide_loss = run.plan.workload.model == SET_FULL;
             let is_accepted = match kind {
                 // A node that has accepted the shorter file may have continued in another. The old end would contradict that.
                 CorruptionKind::Truncate => was_healthy,
                 // No operator would notice, and a repair would bring back the data that the node has dropped.
                 CorruptionKind::BitFlip => was_serving,
-                // Stored scripts rely on the repair.
-                CorruptionKind::Sector => false,
+                // Other checkers see a loss in spite of the repair, on which stored scripts rely.
+                CorruptionKind::Sector => was_serving && may_hide_loss,
             };
-            if was_serving && !is_accepted && run.plan.workload.model == SET_FULL {
+            if may_hide_loss && !is_accepted && self.damage.serving.contains_key(&node) {
                 run.evidence.omit(Omission::SectorRepaired);
             }
 
@@ -216,8 +234,8 @@ impl Nodes {
                 DiskOrder::Repair
             };
             let remains = self.disks.order(run, node, &order).damaged.is_some();
-            // An inverted sector is not repaired only if it is gone.
-            if remains && kind != CorruptionKind::Sector {
+            // An inverted sector that cannot be repaired is gone.
+            if remains && (is_accepted || kind != CorruptionKind::Sector) {
                 self.damage.lasting.insert(node);
             }
         } else {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use tribunal_engine::plan::nemesis::Fault;
-use tribunal_histories::{Kind, NodeId, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::Nodes;
 use crate::platform::process::node::ServerNode;
@@ -86,7 +86,13 @@ impl Nodes {
     }
 
     /// Records how an operation at a node has ended.
-    pub(crate) fn note_outcome(&mut self, run: &mut RunContext, node: NodeId, kind: Kind) {
+    pub(crate) fn note_outcome(
+        &mut self,
+        run: &mut RunContext,
+        node: NodeId,
+        kind: Kind,
+        value: &Value,
+    ) {
         let server = &mut self.servers[node.index()];
         if kind == Kind::Ok && server.is_healthy() {
             server.has_served();
@@ -95,7 +101,7 @@ impl Nodes {
         } else if server.ends == 0 {
             self.served.entry(node).or_default();
         }
-        self.note_service(run, node, kind);
+        self.note_service(run, node, kind, value);
     }
 
     fn is_rejoining(&self, run: &RunContext, node: &ServerNode) -> bool {
