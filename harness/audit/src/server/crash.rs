@@ -20,6 +20,9 @@ use crate::platform::process::exit::fatal_signal;
 /// The signals with which a program ends after a panic or another report. Any other is a defect of its own.
 const SIGNALS_AFTER_REPORT: [Signal; 3] = [Signal::ABORT, Signal::ILL, Signal::TRAP];
 
+/// The beginnings of words with which programs report their own bugs, in any format.
+const BUG_WORDS: [&str; 2] = ["panic", "assert"];
+
 /// Which process has crashed, and when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Occasion {
@@ -164,6 +167,12 @@ impl Crash {
         self.signal.is_some() || self.report.is_some()
     }
 
+    /// Returns whether its last lines suggest a bug, which a restart policy would only hide.
+    fn mentions_bug(&self) -> bool {
+        let log = self.log.to_lowercase();
+        BUG_WORDS.iter().any(|word| log.contains(word))
+    }
+
     /// Returns whether the process died of the same fatal signal as one with this status.
     pub(crate) fn has_signal_of(&self, status: ExitStatus) -> bool {
         fatal_signal(status).is_some_and(|it| self.signal.as_deref() == Some(it.1))
@@ -204,7 +213,7 @@ impl Crash {
 
     pub(crate) fn verdict(&self) -> Verdict {
         let rule = match self.occasion {
-            Occasion::Running(_) if !self.is_defect() => {
+            Occasion::Running(_) if !self.is_defect() && !self.mentions_bug() => {
                 "No fault killed it, so it should have kept running. If it relies on a supervisor, set `restart`."
             }
             Occasion::Running(_) => "No fault killed it, so it should have kept running.",

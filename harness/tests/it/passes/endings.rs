@@ -274,3 +274,33 @@ fn a_script_does_not_hide_the_crash_of_a_client() {
            1 --set 'client=[ $n != 3 ] || sh -c "kill -SEGV \$\$" || exit 1' => SIGSEGV"#,
     );
 }
+
+#[needs(ptrace)]
+#[test]
+fn a_restart_policy_is_not_advised_after_a_panic() {
+    for (line, is_advised) in [("no broker", true), ("12:00 PANIC: bad page", false)] {
+        let flags = format!(
+            "--faults none --time-limit 2 --shrink off --set 'running=echo {line}; exit 1'"
+        );
+        let ended = place().run(&format!("audit {AUDIT} {flags}")).with(1);
+        assert_eq!(ended.out.contains("`restart`"), is_advised, "{ended:?}");
+    }
+}
+
+#[needs(ptrace)]
+#[test]
+fn an_exit_under_a_policy_is_listed_after_a_fault() {
+    let place = place();
+    let subject = place
+        .read("node.toml")
+        .replace("[node]", "[node]\nrestart = 'always'");
+    place.write(
+        "node.toml",
+        subject + "[[schedule]]\nat = '0.1s'\nfault = 'pause'\nfor = '0.1s'",
+    );
+    audits(
+        &place,
+        AUDIT,
+        "0 --set 'running=exit 1' => was restarted by its policy",
+    );
+}

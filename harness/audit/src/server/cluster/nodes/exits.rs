@@ -183,9 +183,7 @@ impl Nodes {
             retries.postpone(outage_pause(run));
         }
 
-        // The policy in a Compose file was not written for this test.
-        let is_expected = !run.plan.settings.group_of(node).is_service && exit.follows_fault;
-        if !is_expected && (run.has_begun || !status.success()) {
+        if run.has_begun || !status.success() {
             run.evidence.omit(Omission::RestartedByPolicy {
                 node: run.plan.settings.label(node),
                 status: status.to_string(),
