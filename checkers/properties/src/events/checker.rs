@@ -55,6 +55,8 @@ struct Details {
     nodes: Vec<Progress>,
     count: u64,
     breach: Option<Breach>,
+    /// The first missing quorum that silent voters may explain. It is a violation once they all have events.
+    suspicion: Option<Box<Problem>>,
     error: Option<EventError>,
     /// The name of its group, if that has one.
     group: Option<String>,
@@ -102,6 +104,14 @@ impl EventChecker {
     #[must_use]
     pub fn with_names(mut self, names: NodeNames) -> Self {
         self.details.0.cx.names = Arc::new(names);
+        self
+    }
+
+    /// Allows for nodes whose events are turned off. A quorum that needs them is judged only once they have any.
+    #[must_use]
+    pub fn allowing_silent_nodes(mut self) -> Self {
+        let Details { cx, nodes, .. } = &mut self.details.0;
+        cx.silent = NodeId::all(nodes.len().min(NODES_MAX)).collect();
         self
     }
 
@@ -169,6 +179,7 @@ impl EventChecker {
             family
         });
         self.active.insert(at.node);
+        cx.silent.remove(at.node);
         cx.events.count(event.name());
         *count += 1;
 
@@ -242,7 +253,21 @@ impl EventChecker {
         let (Some(family), false) = (&self.family, self.has_error) else {
             return Ok(());
         };
-        let result = family.finish(&mut self.details.0.cx);
+        let Details { cx, suspicion, .. } = &mut self.details.0;
+        let mut result = family.finish(cx);
+
+        if let Some(problem) = suspicion.take().filter(|_| result.is_ok()) {
+            let silent = problem.silent_voters.and(cx.silent);
+            result = if silent.is_empty() {
+                Err(problem)
+            } else {
+                let why = format!(
+                    "a quorum cannot be counted, because there are no events of {}; let every voter report them",
+                    cx.list(silent)
+                );
+                Problem::error(&problem.origins, why).fail()
+            };
+        }
         self.conclude(result, None)
     }
 
@@ -250,8 +275,25 @@ impl EventChecker {
         let Some(family) = self.family.as_mut().filter(|_| !self.has_error) else {
             return Ok(());
         };
-        let Details { cx, nodes, .. } = &mut self.details.0;
-        let mut result = family.settle(cx, time);
+        let Details {
+            cx,
+            nodes,
+            suspicion,
+            ..
+        } = &mut self.details.0;
+        let mut result = loop {
+            if let Some(problem) =
+                suspicion.take_if(|it| it.silent_voters.and(cx.silent).is_empty())
+            {
+                break Err(problem);
+            }
+            match family.settle(cx, time) {
+                Err(problem) if !problem.silent_voters.is_empty() => {
+                    suspicion.get_or_insert(problem);
+                }
+                result => break result,
+            }
+        };
 
         // A quorum also seems to be missing if its members are not instrumented.
         if let Err(problem) = &mut result {

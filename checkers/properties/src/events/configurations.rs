@@ -60,6 +60,11 @@ impl Configurations {
         };
     }
 
+    /// Returns the old and the new voters.
+    pub(super) fn voters(&self) -> NodeSet {
+        self.current.all().or(self.previous.all())
+    }
+
     /// Returns whether some nodes may commit the entry at an index or, without one, elect a leader.
     pub(super) fn has_quorum(&self, nodes: NodeSet, index: Option<Index>) -> bool {
         let is_changing = match self.change {

@@ -54,7 +54,7 @@ pub(super) type Witness = DiagnosticOnly<Origin>;
 pub(super) type Checked<T = ()> = Result<T, Box<Problem>>;
 
 /// A violation, or an error in the instrumentation.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Problem {
     /// The violated property, or `None` for an error.
     pub(super) property: Option<&'static PropertyInfo>,
@@ -63,6 +63,8 @@ pub(super) struct Problem {
     pub(super) is_recoverable: bool,
     /// The events that show it. The last one completes it.
     pub(super) origins: Vec<Origin>,
+    /// The voters without any events, if they would complete a missing quorum.
+    pub(super) silent_voters: NodeSet,
     /// The entry that the diagram marks.
     pub(super) focus: Option<Position>,
     /// What nodes had there. Their logs may have changed since.
@@ -91,6 +93,7 @@ impl Problem {
             is_recoverable: false,
             sentence,
             origins: origins.to_vec(),
+            silent_voters: NodeSet::EMPTY,
             focus: None,
             cells: Vec::new(),
             rejected: None,
@@ -103,6 +106,20 @@ impl Problem {
             focus: Some(focus),
             ..self
         }
+    }
+
+    /// Records that the violation depends on silent `voters`, if there `is_quorum` with them.
+    pub(super) fn unless_silent(
+        mut self,
+        cx: &Context,
+        voters: NodeSet,
+        is_quorum: impl FnOnce(NodeSet) -> bool,
+    ) -> Self {
+        let silent = voters.and(cx.silent);
+        if is_quorum(silent) {
+            self.silent_voters = silent;
+        }
+        self
     }
 
     pub(super) fn showing(mut self, node: NodeId, cell: Cell) -> Self {
@@ -132,6 +149,8 @@ pub(super) struct Context {
     pub(super) scopes: Scopes,
     /// True once a Raft or ZAB node has reported a quorum other than a majority.
     pub(super) has_own_quorums: bool,
+    /// The nodes that have had no events so far, and may not be instrumented.
+    pub(super) silent: NodeSet,
     pub(super) names: Arc<NodeNames>,
     pub(super) events: Counters<&'static str>,
     pub(super) checks: Counters<&'static str>,

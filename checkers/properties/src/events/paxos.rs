@@ -434,6 +434,7 @@ impl Paxos {
                         cx.list(most),
                     );
                     return Problem::violation(&learn_only_chosen::INFO, &[at], sentence)
+                        .unless_silent(cx, voters, |it| most.or(unreported).or(it).len() >= size)
                         .at(position(slot))
                         .fail();
                 }

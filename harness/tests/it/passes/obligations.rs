@@ -311,3 +311,28 @@ for count, line in enumerate(sys.stdin):
          2 {audit} n1 => there are no events of n0"
     ));
 }
+
+#[needs(cc, shell, ptrace)]
+#[test]
+fn a_quorum_is_missing_only_if_its_voters_report_events() {
+    let event = |rest: &str| format!("{{\"tribunal\":\"raft/1\",\"event\":{rest}}}\n");
+    let election = [
+        r#""configuration","voters":["n1","n2"]"#,
+        r#""vote","term":4,"candidate":"n1""#,
+        r#""role","term":4,"role":"leader""#,
+    ];
+    let place = store("");
+    let late = "(sleep 1; cat {here}/{node}.late) 2> /dev/null & cat";
+    place.write("replicas.toml", REPLICAS.replacen("cat", late, 1));
+    place.write("n1.txt", election.map(event).concat());
+
+    let audit = "replicas.toml --virtual-time --faults none";
+    audits(
+        &place,
+        audit,
+        "2 --accept-untested nodes => a quorum cannot be counted",
+    );
+
+    place.write("n2.late", event(r#""term","term":1"#));
+    audits(&place, audit, "1 -v => without a majority");
+}

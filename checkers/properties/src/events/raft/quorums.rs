@@ -48,7 +48,14 @@ impl Claim {
         self.configurations.has_quorum(nodes, self.decision.index())
     }
 
-    fn missing_copies(&self, cx: &Context, index: Index, term: u64, holders: NodeSet) -> Checked {
+    fn missing_copies(
+        &self,
+        cx: &Context,
+        index: Index,
+        term: u64,
+        holders: NodeSet,
+        unreported: NodeSet,
+    ) -> Checked {
         let at = self.witness.0;
         let sentence = format!(
             "{} committed entry {index} of term {term} without a majority (appended by: {}; voters: {})",
@@ -57,6 +64,9 @@ impl Claim {
             cx.list(self.configurations.current.all()),
         );
         Problem::violation(&COMMIT_QUORUM, &[at], sentence)
+            .unless_silent(cx, self.configurations.voters(), |it| {
+                self.has_quorum(holders.or(unreported).or(it))
+            })
             .at(index.position())
             .fail()
     }
@@ -129,7 +139,11 @@ impl Raft {
             cx.list(supporters),
             cx.list(claim.configurations.current.all()),
         );
-        Problem::violation(&ELECTION_QUORUM, &[at], sentence).fail()
+        Problem::violation(&ELECTION_QUORUM, &[at], sentence)
+            .unless_silent(cx, claim.configurations.voters(), |it| {
+                claim.has_quorum(supporters.or(it))
+            })
+            .fail()
     }
 
     /// Checks a commit that no leader has reported.
@@ -149,13 +163,14 @@ impl Raft {
         };
 
         // A follower may not know yet which voters have decided.
-        let nodes = holders.or(claim.unreported).or(self.unreported(index));
+        let unreported = claim.unreported.or(self.unreported(index));
+        let nodes = holders.or(unreported);
         let mut others = self.nodes.iter().filter_map(|node| node.configurations);
         cx.checked(&COMMIT_QUORUM);
         if claim.has_quorum(nodes) || others.any(|it| it.has_quorum(nodes, Some(index))) {
             return Ok(());
         }
-        claim.missing_copies(cx, index, term, holders)
+        claim.missing_copies(cx, index, term, holders, unreported)
     }
 
     fn check_commit(
@@ -178,15 +193,16 @@ impl Raft {
         let unreported = claim.unreported.or(self.unreported(index));
         cx.checked(&COMMIT_QUORUM);
         if !claim.has_quorum(holders.or(unreported)) {
-            return claim.missing_copies(cx, index, term, holders);
+            return claim.missing_copies(cx, index, term, holders, unreported);
         }
 
         // An older entry is safe if all voters have it (Raft §5.4.2), or if a majority has an entry of the leader's term.
         cx.checked(&current_term_commit::INFO);
-        if term == leads
-            || voters.without(holders.or(unreported)).is_empty()
-            || claim.has_quorum(self.entries.holders_of_term(index, leads).or(unreported))
-        {
+        let is_safe_with = |others: NodeSet| {
+            voters.without(holders.or(others)).is_empty()
+                || claim.has_quorum(self.entries.holders_of_term(index, leads).or(others))
+        };
+        if term == leads || is_safe_with(unreported) {
             return Ok(());
         }
         let sentence = format!(
@@ -194,6 +210,9 @@ impl Raft {
             cx.name(at.node),
         );
         Problem::violation(&current_term_commit::INFO, &[at], sentence)
+            .unless_silent(cx, claim.configurations.voters(), |it| {
+                is_safe_with(unreported.or(it))
+            })
             .at(index.position())
             .fail()
     }

@@ -164,7 +164,11 @@ impl Quorums {
             cx.list(supporters),
             cx.list(claim.configurations.current.all()),
         );
-        Problem::violation(&EPOCH_QUORUM, &[at], sentence).fail()
+        Problem::violation(&EPOCH_QUORUM, &[at], sentence)
+            .unless_silent(cx, claim.configurations.voters(), |it| {
+                claim.configurations.has_quorum(supporters.or(it), None)
+            })
+            .fail()
     }
 
     fn check_delivery(&mut self, cx: &mut Context, claim: &Claim) -> Checked {
@@ -204,6 +208,11 @@ impl Quorums {
             cx.list(claim.configurations.current.all()),
         );
         Problem::violation(&quorum_delivery::INFO, &[at], sentence)
+            .unless_silent(cx, claim.configurations.voters(), |it| {
+                claim
+                    .configurations
+                    .has_quorum(supporters.or(it), Some(zxid.into()))
+            })
             .at(zxid)
             .fail()
     }

@@ -19,7 +19,7 @@ use crate::server::plan::Plan;
 /// Prepares to read the protocol events in the nodes' output.
 pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
     let settings = &plan.settings;
-    let mut checker = EventChecker::of_cluster(plan.nodes);
+    let mut checker = EventChecker::of_cluster(plan.nodes).allowing_silent_nodes();
     if let Some(table) = &settings.tables.events {
         checker = checker.with_protocol(table.protocol);
     }
