@@ -110,7 +110,12 @@ install_one() {
     book) install_book ;;
     cargo-deny) install_cargo_deny ;;
     ceph) { has ceph-mon ceph-kvstore-tool && has_python_module rados; } || apt_install ceph-base ceph-mon python3-rados ;;
-    chromium) has chromium || apt_install chromium ;;
+    chromium)
+        has chromium || apt_install chromium
+        if ! has chromium-headless-shell && apt-cache show chromium-headless-shell &>/dev/null; then
+            apt_install chromium-headless-shell
+        fi
+        ;;
     cross-arm64) has aarch64-linux-gnu-gcc xz /usr/bin/python3 || apt_install gcc-aarch64-linux-gnu libc6-dev-arm64-cross python3 xz-utils ;;
     etcd) has etcd || apt_install etcd-server ;;
     galera)

@@ -90,8 +90,12 @@ random_tests() {
     tests=$(cargo_test --no-run --message-format json-render-diagnostics | jq --raw-output --exit-status --slurp '
         .[] | select(.profile.test and (.package_id | test("#tribunal-(histories|checkers)@"))) | .executable')
     while read -r test; do
-        PROPTEST_RNG_SEED=$SEED HISTORIES=$(size 100000 1500) TRANSACTIONS=$(size 1000000 2000) "$test" --quiet
+        PROPTEST_RNG_SEED=$SEED PROPTEST_CASES=$(size 1500 256) HISTORIES=$(size 100000 1500) \
+            TRANSACTIONS=$(size 1000000 2000) "$test" --quiet
     done <<<"$tests"
+
+    # The tests of layouts bound their share of refusals, which holds only for their own seeds.
+    SEED=0 FULL_VOLUME=1 cargo_test --test it -- simulation::soundness simulation::transactions layouts::random audit::correct_
 }
 
 check_tools() {

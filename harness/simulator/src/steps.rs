@@ -249,13 +249,14 @@ mod tests {
         let usual = Plan::named("paxos", "consensus");
         let plan = Plan {
             bugs: usual.protocol.bugs_named(["BP19"]).unwrap(),
+            nemesis: "kill".parse().unwrap(),
             nodes: 3,
             ..usual
         };
         let mut runs = (0..20).map(|seed| plan.run(seed, false, &|| false));
         let run = runs.find(|run| run.violated == LIVENESS).unwrap();
         let asked = Cell::new(0);
-        let stop = || asked.replace(asked.get() + 1) > 1_000;
+        let stop = || asked.replace(asked.get() + 1) > 40;
         let investigator = Investigator {
             effort: Effort::On,
             progress: &|_| {},

@@ -7,6 +7,7 @@ use tribunal_test_needs::needs;
 
 use crate::examples::example;
 use crate::invocation::{Ended, Place};
+use crate::volume::scaled;
 
 /// Returns the command for an example program in Rust.
 pub(crate) fn rust(program: &str) -> String {
@@ -38,7 +39,7 @@ pub(crate) fn says(text: &str, parts: &[&str]) {
 }
 
 /// Requires that a program passes under all faults of the swarm.
-fn passes(workload: &str, program: &str, seeds: u32) {
+fn passes(workload: &str, program: &str, seeds: u64) {
     let flags =
         format!("--workload {workload} --faults swarm --seeds 0..{seeds} --check-determinism 3");
     let ended = audit(&Place::new(), &flags, program).with(0);
@@ -50,7 +51,7 @@ fn correct_programs_in_rust_pass_for_every_workload() {
     let workloads = "echo unique-ids broadcast g-set g-counter pn-counter lin-kv kafka txn-list-append \
                      txn-rw-register";
     for workload in workloads.split(' ') {
-        passes(workload, &rust(workload), 4);
+        passes(workload, &rust(workload), scaled(4));
     }
 }
 
@@ -71,15 +72,12 @@ fn correct_programs_in_python_pass_for_every_workload() {
 }
 
 /// Requires that a broken program fails with this explanation, and that the failure replays after as much shrinking
-/// as there was time for. The correct program must pass under the same faults.
+/// as there was time for. The correct program must pass with the same seed.
 fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
-    let flags = format!(
-        "--workload {workload} --faults {faults} --seeds 0..6 --check-determinism 0 --shrink-budget 4s"
-    );
+    let flags = format!("--workload {workload} --faults {faults} --check-determinism 0");
+    let search = format!("{flags} --seeds 0..6 --jobs 1 --shrink-budget 1s --expect invalid");
     let place = Place::new();
-    let control = audit(&place, &flags, &rust(workload)).with(0);
-    says(&control.out, &["✓ VALID  "]);
-    let found = audit(&place, &format!("{flags} --expect invalid"), &rust(broken)).with(0);
+    let found = audit(&place, &search, &rust(broken)).with(0);
     says(&found.out, &[" INVALID  ", because]);
     let finding = &place.json("verdict.json")["findings"][0];
     assert_eq!(finding["replays"], true, "{finding}");
@@ -88,6 +86,14 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
     let command = command.trim_start_matches("tribunal ");
     let replayed = place.run(&format!("{command} -v")).with(1);
     says(&replayed.out, &["identical: ", "  step  n0  n1 "]);
+
+    let control = format!(
+        "{flags} --accept-untested faults --seed {}",
+        finding["seeds"][0]
+    );
+    audit(&place, &control, &rust(workload))
+        .with(0)
+        .says("✓ VALID  ");
 }
 
 #[test]

@@ -1,6 +1,21 @@
 //! Opens pages in headless Chromium, as readers would see them.
 
+use std::env;
 use std::process::Command;
+
+use crate::invocation::PATH;
+
+/// Chromium without its user interface, which starts three times as fast. Not every distribution has it.
+const HEADLESS_SHELL: &str = "chromium-headless-shell";
+
+fn browser() -> &'static str {
+    let has_shell = env::split_paths(&*PATH).any(|it| it.join(HEADLESS_SHELL).exists());
+    if has_shell {
+        HEADLESS_SHELL
+    } else {
+        "chromium"
+    }
+}
 
 /// Returns a page after its script has run.
 pub(crate) fn shown(address: &str) -> String {
@@ -32,7 +47,7 @@ pub(crate) fn shown_in_frames(sizes: &[(u32, u32)], page: &str) -> String {
 /// Returns the same as [`shown`], with dark colours if requested.
 pub(crate) fn shown_in(is_dark: bool, address: &str) -> String {
     let profile = tempfile::tempdir().unwrap();
-    let browser = Command::new("chromium")
+    let browser = Command::new(browser())
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--dump-dom"])
         .args([
             "--disable-background-networking",

@@ -67,3 +67,4 @@ mod terminal;
 mod timeline;
 mod transcripts;
 mod virtual_time;
+mod volume;

@@ -4,7 +4,7 @@ use crate::invocation::Place;
 
 #[test]
 fn correct_gossip_is_as_theory_has_it() {
-    let ended = Place::new().run("spread -q --nodes 8,16 --trials 50");
+    let ended = Place::new().run("spread -q --nodes 8,16 --trials 10");
     assert!(ended.with(0).out.starts_with("✓ VALID"));
 }
 

@@ -177,8 +177,13 @@ fn a_violation_is_reported_although_runs_differ() {
 
 #[test]
 fn a_node_that_is_never_done_is_found_out() {
-    for failure in [run::<NEVER_RESTS>(0..100), run::<TALKS_TO_ITSELF>(0..100)] {
-        let failure = failure.unwrap_err();
+    for looping in [
+        simulate::<Central<NEVER_RESTS>>(),
+        simulate::<Central<TALKS_TO_ITSELF>>(),
+    ] {
+        // Each smaller plan would be tried with many seeds, so there is none.
+        let smallest = looping.nodes(3).faults("none").clients(1).operations(1);
+        let failure = smallest.seeds(0..100).run().unwrap_err();
         assert!(
             failure.contains("loops without letting time pass"),
             "{failure}"

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::options;
 use crate::invocation::Place;
+use crate::volume::scaled;
 
 const TIMES: [(&str, &str); 3] = [
     ("start", "end"),
@@ -344,12 +345,12 @@ fn refusals(cases: u64, has_dialects: bool) -> u64 {
 
 #[test]
 fn no_layout_gets_a_wrong_verdict() {
-    let refused = refusals(200, false);
+    let refused = refusals(scaled(200), false);
     assert!(refused < 50, "{refused}% refusals");
 }
 
 #[test]
 fn no_unknown_word_gets_a_wrong_verdict() {
-    let refused = refusals(100, true);
+    let refused = refusals(scaled(100), true);
     assert!(refused < 85, "{refused}% refusals");
 }

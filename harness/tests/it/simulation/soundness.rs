@@ -2,6 +2,7 @@
 //! promises that they never made.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use tribunal::judge::{LINEARIZABILITY, Outcomes};
 use tribunal::plan::Plan;
@@ -11,8 +12,10 @@ use tribunal_checkers::properties::properties_for;
 use tribunal_protocols::registry::Protocol;
 
 use super::{on_two_threads, run};
+use crate::volume::scaled;
 
-/// Protocols with some of their workloads (all, if none is named), the sizes of clusters, and the number of seeds.
+/// Protocols with some of their workloads (all, if none is named), the sizes of clusters, and the number of seeds
+/// within which everything must be seen.
 const SOUND: [(&str, &[&str], &[usize], u64); 9] = [
     ("raft", &["register"], &[5], 150),
     ("raft", &["kv"], &[5], 150),
@@ -25,6 +28,9 @@ const SOUND: [(&str, &[&str], &[usize], u64); 9] = [
     ("zab", &[], &[3, 5], 120),
 ];
 
+/// The number of seeds between two checks whether everything was seen.
+const BATCH: u64 = 10;
+
 /// Returns whether the workloads above can hit a probe of a protocol.
 fn is_in_reach(protocol: &str, probe: &str) -> bool {
     match protocol {
@@ -34,12 +40,12 @@ fn is_in_reach(protocol: &str, probe: &str) -> bool {
     }
 }
 
-fn runs(plan: &Plan, seeds: u64) -> Vec<Outcomes> {
-    let seeds: Vec<u64> = (0..seeds).collect();
+fn runs(plan: &Plan, seeds: Range<u64>) -> Vec<Outcomes> {
+    let seeds: Vec<u64> = seeds.collect();
     on_two_threads(&seeds, |seed| run(plan, seed))
 }
 
-fn valid_runs(plan: &Plan, seeds: u64) -> Vec<Outcomes> {
+fn valid_runs(plan: &Plan, seeds: Range<u64>) -> Vec<Outcomes> {
     let runs = runs(plan, seeds);
     for run in &runs {
         let (answer, why) = (run.verdict.answer(), &run.verdict.sentences);
@@ -65,26 +71,31 @@ fn correct_protocols_are_valid_and_everything_is_tested() {
         let mut asked: BTreeSet<&str> = probes.filter(|probe| is_in_reach(name, probe)).collect();
         let properties = properties_for(name).expect("it has properties");
         asked.extend(properties.iter().map(|property| property.id));
-        let mut seen = BTreeSet::new();
+
+        let mut plans = Vec::new();
         for workload in workloads {
-            for nodes in sizes {
-                let plan = Plan {
-                    nodes: *nodes,
-                    ..Plan::named(name, workload)
-                };
-                asked.extend(plan.workload.probes.iter().map(|probe| probe.name));
-                for run in valid_runs(&plan, seeds) {
-                    let facts = run.probes.into_iter().chain(run.exercised);
-                    let facts = facts.filter(|(_, count)| *count > 0);
-                    seen.extend(facts.map(|(fact, _)| fact));
+            let plan = Plan::named(name, workload);
+            asked.extend(plan.workload.probes.iter().map(|probe| probe.name));
+            plans.extend(sizes.iter().map(|&nodes| Plan {
+                nodes,
+                ..plan.clone()
+            }));
+        }
+
+        let mut next = 0;
+        while next < scaled(seeds) || !asked.is_empty() {
+            assert!(next < seeds, "{name}, {workloads:?}: never seen: {asked:?}");
+            for run in plans
+                .iter()
+                .flat_map(|it| valid_runs(it, next..next + BATCH))
+            {
+                let facts = run.probes.into_iter().chain(run.exercised);
+                for (fact, _) in facts.filter(|(_, count)| *count > 0) {
+                    asked.remove(fact);
                 }
             }
+            next += BATCH;
         }
-        let missed: Vec<_> = asked.difference(&seen).collect();
-        assert!(
-            missed.is_empty(),
-            "{name}, {workloads:?}: never seen: {missed:?}"
-        );
     }
 }
 
@@ -94,7 +105,7 @@ fn a_register_spread_by_gossip_is_not_linearizable() {
         nodes: 3,
         ..Plan::named("gossip", "register")
     };
-    let mut violated: Vec<_> = runs(&plan, 20)
+    let mut violated: Vec<_> = runs(&plan, 0..20)
         .into_iter()
         .map(|run| run.violated)
         .collect();
@@ -118,7 +129,10 @@ fn multi_paxos(nodes: usize, nemesis: &str, reads: &str) -> Plan {
 #[test]
 fn lost_disks_are_survived() {
     for nodes in [3, 5] {
-        let runs = valid_runs(&multi_paxos(nodes, "wipe,partition,packet", "quorum"), 100);
+        let runs = valid_runs(
+            &multi_paxos(nodes, "wipe,partition,packet", "quorum"),
+            0..scaled(100),
+        );
         let recovered = "a node that lost its disk recovered";
         let mut counts = runs.iter().filter_map(|run| run.probes.get(recovered));
         assert!(counts.any(|count| *count > 0), "no node ever recovered");
@@ -128,5 +142,5 @@ fn lost_disks_are_survived() {
 #[test]
 fn leases_are_spared_what_they_do_not_survive() {
     let faults = "clock,disk,kill,packet,partition,pause,wipe";
-    valid_runs(&multi_paxos(5, faults, "lease"), 200);
+    valid_runs(&multi_paxos(5, faults, "lease"), 0..scaled(200));
 }

@@ -8,6 +8,7 @@ use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::{Answer, CheckRequest, check_history};
 
 use super::{on_two_threads, run};
+use crate::volume::scaled;
 
 /// A planted bug, the weakest level that it breaks, and the strongest level that must still hold. The names of bugs
 /// begin with TX for Raft and with TP for two-phase commit.
@@ -58,7 +59,7 @@ fn each_planted_bug_breaks_its_level_and_no_weaker_one() {
         plan.properties = false;
         let mut is_found = false;
         for seed in 0..SEEDS_MAX {
-            if is_found && seed >= RUNS {
+            if is_found && seed >= scaled(RUNS) {
                 break;
             }
             let outcomes = run(&plan, seed);
@@ -92,7 +93,7 @@ fn correct_clusters_keep_what_they_promise() {
             if has_snapshots {
                 plan.set = vec![("snapshot_isolation".to_owned(), "true".to_owned())];
             }
-            for seed in 0..RUNS {
+            for seed in 0..scaled(RUNS) {
                 let outcomes = run(&plan, seed);
                 if outcomes.verdict.answer() != Answer::Valid {
                     let why = &outcomes.verdict.sentences;

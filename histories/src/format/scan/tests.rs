@@ -159,7 +159,7 @@ fn an_array_is_scanned_up_to_its_last_event() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1500, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn json_lines_are_scanned_as_they_are_read(text in json_text()) {
