@@ -98,7 +98,7 @@ fn every_key_on_the_page_is_one() {
     write_files(SUBJECTS, place.path());
     write_files(HOSTS, place.path());
     // The page's server is no program, so the audit ends when everything has been read and checked.
-    let audit = "audit file subject.toml --nemesis none --real-time";
+    let audit = "audit file subject.toml --real-time";
     let ended = place.run(audit).with(69);
     assert!(ended.err.contains("`server` is not on PATH"), "{ended:?}");
 
