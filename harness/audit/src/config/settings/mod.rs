@@ -290,6 +290,7 @@ impl Settings {
     pub fn workload(&self, name: &str) -> Result<&'static Entry, String> {
         let supported = |name: &str| self.workloads.iter().find(|known| known.name == name);
         if let Some(workload) = supported(name) {
+            self.tables.check_default_workload(workload.name)?;
             return self
                 .check_database_workload(workload.name)
                 .map(|()| *workload);
@@ -308,6 +309,7 @@ impl Settings {
         // The name may be a synonym, such as `lin-kv` for `kv`.
         let built_in = Entry::find_for(System::Program, name).map_err(|error| error.to_string())?;
         if let Some(workload) = supported(built_in.name) {
+            self.tables.check_default_workload(workload.name)?;
             return self
                 .check_database_workload(workload.name)
                 .map(|()| *workload);

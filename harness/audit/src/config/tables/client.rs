@@ -200,15 +200,13 @@ impl ClientTable {
         if operations.is_empty() {
             return error("no operation is described; add tables such as [operation.read]");
         }
-        if self.workloads.is_none() && !operations.contains_key("write") {
-            if let Some(name) = own_workloads.first() {
-                return error(&format!(
-                    "no workload is selected; add `workloads = [\"{name}\"]` to [client]"
-                ));
-            }
-            return error(
-                "the default workload, kv, needs [operation.write]; add that, or set client.workloads",
-            );
+        if self.workloads.is_none()
+            && !operations.contains_key("write")
+            && let Some(name) = own_workloads.first()
+        {
+            return error(&format!(
+                "no workload is selected; add `workloads = [\"{name}\"]` to [client]"
+            ));
         }
 
         self.check_errors(&self.definite, address)?;

@@ -472,6 +472,18 @@ impl Tables {
         claimed.collect()
     }
 
+    /// Refuses the default workload if the built-in client cannot perform it. `--workload` may still choose another.
+    pub(crate) fn check_default_workload(&self, name: &str) -> Result<(), String> {
+        let client = self.client.get_ref();
+        let is_default = name == DEFAULT_WORKLOAD && client.workloads.is_none();
+        if is_default && client.address().is_some() && !self.operation.contains_key("write") {
+            return Err(format!(
+                "the default workload, {name}, needs [operation.write]; add that, set client.workloads, or use --workload"
+            ));
+        }
+        Ok(())
+    }
+
     pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
         if let Some(test) = crate::embedded::host() {
             return Ok(vec![test.workload]);

@@ -407,12 +407,6 @@ fn mistakes_in_operations_are_rejected() {
         ),
         (
             REDIS,
-            "operation.write",
-            "operation.add",
-            "set client.workloads",
-        ),
-        (
-            REDIS,
             "redis = \"{port}\"",
             "command = [\"a\"]",
             "cannot use [operation.NAME]",
