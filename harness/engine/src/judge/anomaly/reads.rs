@@ -6,7 +6,7 @@ use tribunal_checkers::verdict::Core;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::Anomaly;
-use crate::plan::declarations::{Effect, effect_of};
+use crate::plan::declarations::{Effect, declared_effect, effect_of};
 use crate::run::fault_spans::fault_spans;
 
 /// Operations that replace the value of an object.
@@ -19,7 +19,14 @@ const ADDS: [&str; 2] = ["append", "add"];
 const INSERTS: [&str; 3] = ["enqueue", "push", "insert"];
 
 fn is(history: &History, operation: &Operation, names: &[&str]) -> bool {
-    names.contains(&history.function(operation.function))
+    names.contains(&history.function(operation.function)) && !is_read(history, operation)
+}
+
+/// Returns whether an operation is taken to store its argument: by its name, or because it is declared as an update.
+fn is_write(history: &History, operation: &Operation) -> bool {
+    let adds = is(history, operation, &ADDS) || is(history, operation, &INSERTS);
+    let is_declared = declared_effect(history, operation) == Some(Effect::Update);
+    is(history, operation, &WRITES) || is_declared && !adds && !operation.input.is_nil()
 }
 
 fn is_read(history: &History, operation: &Operation) -> bool {
@@ -81,7 +88,9 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         write: write.invoked,
     };
     let stale_or_lost = |write: &Operation| {
-        if is_lost(history, &read, write) {
+        // A declaration does not say what an update leaves behind.
+        let is_known = is(history, write, &WRITES) || is(history, write, &ADDS);
+        if is_known && is_lost(history, &read, write) {
             Anomaly::LostWrite {
                 read: read.invoked,
                 write: write.invoked,
@@ -98,12 +107,16 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         return Some(stale_or_lost(add));
     }
 
-    let is_missed = |other: &&Operation| is(history, other, &WRITES) && other.input != read.output;
+    let is_missed = |other: &&Operation| is_write(history, other) && other.input != read.output;
     let last_missed = before
         .iter()
         .filter(is_missed)
         .max_by_key(|other| other.returned);
-    if let Some(write) = last_missed.filter(|_| found.is_nil()) {
+    let is_absent = |write: &&Operation| {
+        let may_add = before.len() == 1 && !is(history, write, &WRITES);
+        found.is_nil() || may_add && lacks(&found, &history.value(write.input))
+    };
+    if let Some(write) = last_missed.filter(is_absent) {
         return Some(stale_or_lost(write));
     }
 
@@ -130,7 +143,7 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
 fn value_after(history: &History, operation: &Operation) -> Option<Value> {
     if is_read(history, operation) {
         Some(history.value(operation.output))
-    } else if is(history, operation, &WRITES) {
+    } else if is_write(history, operation) {
         Some(history.value(operation.input))
     } else {
         swap(history, operation).map(|(_, to)| to)
@@ -260,12 +273,7 @@ pub(super) fn unwritten(history: &History, core: &Core) -> Option<Anomaly> {
         return None;
     };
     let read = history.operation(only)?;
-    let has_any = |names: &[&str]| {
-        history
-            .functions()
-            .iter()
-            .any(|name| names.contains(&&**name))
-    };
+    let has_any = |names: &[&str]| history.operations().any(|it| is(history, &it, names));
     let (has_values, has_elements) = (has_any(&WRITES) || has_any(&INSERTS), has_any(&ADDS));
 
     let output = history.value(read.output);

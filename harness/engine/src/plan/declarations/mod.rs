@@ -9,6 +9,7 @@ mod operation;
 mod recorded;
 
 pub use self::operation::{Effect, Operation, Returns, is_read_step};
+pub(crate) use self::recorded::declared_effect;
 pub use self::recorded::effect_of;
 use crate::plan::generator::Call;
 

@@ -29,7 +29,7 @@ impl Declarations {
 }
 
 /// Returns the effect of an operation, if its history declares one.
-fn declared_effect(history: &History, operation: &Operation) -> Option<Effect> {
+pub(crate) fn declared_effect(history: &History, operation: &Operation) -> Option<Effect> {
     let name = history.other_field(operation.invoked, FIELD)?;
     NAMES
         .iter()
