@@ -23,9 +23,6 @@ const CHECKS_MAX: usize = 1_000;
 /// The same for measuring the damage of a new failure, which delays its report.
 const MEASURING_CHECKS_MAX: usize = 64;
 
-/// Clients from this number on make only one operation, which was made indeterminate.
-const SPARE_CLIENTS: u32 = 1 << 20;
-
 pub(super) fn counterexample(verdict: &Verdict) -> Option<&Counterexample> {
     match &decisive(verdict).judgement {
         Judgement::Invalid { counterexample } => Some(counterexample),
@@ -212,12 +209,31 @@ impl<'a> Anomalies<'a> {
         (self.events[ended].kind != Kind::Info).then_some(ended)
     }
 
+    /// Returns an unused client of the same thread, numbered as after a timeout. An indeterminate operation must be the
+    /// last of its client.
+    fn spare_client(&self, process: Process) -> Process {
+        let Process::Client(client) = process else {
+            return process;
+        };
+
+        let threads = self
+            .subject
+            .describe()
+            .setup
+            .map_or(1, |it| it.threads.max(1) as u32);
+        let of_thread = self.events.iter().filter_map(|it| match it.process {
+            Process::Client(other) if other % threads == client % threads => Some(other),
+            _ => None,
+        });
+        Process::Client(of_thread.max().unwrap_or(client) + threads)
+    }
+
     /// Returns whether the operation had a definite outcome.
     fn make_indeterminate(&mut self, invoked: usize) -> bool {
         let Some(ended) = self.ending_of(invoked) else {
             return false;
         };
-        self.events[invoked].process = Process::Client(SPARE_CLIENTS + invoked as u32);
+        self.events[invoked].process = self.spare_client(self.events[invoked].process);
         self.events[ended] = EventRecord {
             kind: Kind::Info,
             time_ns: self.events[ended].time_ns,
