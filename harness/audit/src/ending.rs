@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
+use std::time::Duration;
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
@@ -28,6 +29,11 @@ pub const AVAILABILITY: &str = "availability";
 
 /// The property that a run completes.
 const RUN: &str = "run";
+
+pub(crate) const STOPPED: &str = "the run was stopped early";
+
+/// The time that checkers still have after their run was told to stop.
+pub(crate) const CHECKING_GRACE: Duration = Duration::from_secs(10);
 
 /// The share of all operations that must succeed, in millionths. After Maelstrom's `--availability`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -87,7 +93,7 @@ pub(super) fn logs_in(folder: &Path, names: &[String]) -> String {
 pub(super) fn ending(driven: &Driven) -> Verdict {
     match &driven.end {
         End::Complete | End::Broken => holds(RUN, "the run completed", 1),
-        End::Stopped => cut_short("the run was stopped early".to_owned()),
+        End::Stopped => cut_short(STOPPED.to_owned()),
         End::CannotInject(error) => cut_short(error.to_string()),
         End::Impossible(why) => cut_short(why.clone()),
     }

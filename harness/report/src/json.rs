@@ -131,8 +131,8 @@ fn as_omission(unmet: &Unmet) -> Value {
     json
 }
 
-/// Programs identify a property by its code.
-fn untested(doubt: &Doubt) -> String {
+/// Renders something that was not tested. Programs identify a property by its code.
+pub fn untested(doubt: &Doubt) -> String {
     if let Doubt::Unmet(unmet) = doubt
         && let Obligation::ClusterProperty { id, .. } = unmet.obligation()
     {

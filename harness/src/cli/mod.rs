@@ -36,6 +36,7 @@ use investigate::{keep, logs, replay, shrink};
 use judge::{check, convert, generate};
 pub(crate) use parallel::{in_parallel, jobs};
 pub(crate) use plan::answer::{AnswerArgs, MessageFormat};
+use plan::pinned::{Pinned, without_variables};
 pub(crate) use plan::profile::Resolved;
 pub(crate) use plan::seeds::{SeedArgs, seed};
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
@@ -178,7 +179,7 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     #[cfg(target_os = "linux")]
     audit::file::hide_passwords(&arguments)?;
 
-    let (cli, resolved) = parse(arguments)?;
+    let (cli, resolved) = parse(arguments, None)?;
     *format = errors::resolved_format(&resolved);
     cli.color.write_global();
     log::init().map_err(Failure::usage)?;
@@ -230,20 +231,32 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// Parses the arguments. If a profile changes any defaults, they are parsed again with those.
-fn parse(arguments: Vec<OsString>) -> anyhow::Result<(Cli, Resolved)> {
+/// Parses the arguments. If a profile changes any defaults, they are parsed again with those. Defaults that are
+/// `pinned` replace the profile and the variables.
+fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(Cli, Resolved)> {
     let typed = arguments
         .iter()
         .map(|it| it.to_string_lossy().into_owned())
         .collect();
     let arguments = audit::with_kind(arguments.into_iter());
-    let definition = || aliases::with_old_variables(command());
-    let mut parser = definition();
+    let definition = || {
+        aliases::with_old_variables(match pinned {
+            Some(_) => without_variables(command()),
+            None => command(),
+        })
+    };
+    let mut parser = match pinned {
+        Some(pinned) => pinned.profile().defaults_of(definition())?,
+        None => definition(),
+    };
     let mut matches = parser.try_get_matches_from_mut(&arguments)?;
     let cli = Cli::from_arg_matches(&matches)?;
 
-    let profile = profile::load(cli.config.as_deref(), cli.profile.as_deref())?;
-    if !profile.is_empty() {
+    let profile = match pinned {
+        Some(pinned) => pinned.profile(),
+        None => profile::load(cli.config.as_deref(), cli.profile.as_deref())?,
+    };
+    if pinned.is_none() && !profile.is_empty() {
         parser = profile.defaults_of(definition())?;
         let again = parser.try_get_matches_from_mut(&arguments);
         matches = again.map_err(|error| profile.blame(&error))?;
@@ -262,7 +275,7 @@ fn parse_words(
     words: impl IntoIterator<Item = impl Into<OsString>>,
 ) -> anyhow::Result<(Cli, Resolved)> {
     let words = words.into_iter().map(Into::into);
-    parse([program().into()].into_iter().chain(words).collect())
+    parse([program().into()].into_iter().chain(words).collect(), None)
 }
 
 /// Parses arguments that begin with `audit`.

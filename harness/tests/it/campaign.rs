@@ -58,7 +58,7 @@ fn the_verdicts_of_parts_count_and_not_their_exit_codes() {
          0 campaign plan expected --shards 1 --grid expect=unknown,valid -- {command}
          2 campaign run expected
          0 campaign plan accepted --shards 1 -- {command} --accept-untested faults
-         0 campaign run accepted => accepted with untested faults
+         0 campaign run accepted => untested
          0 campaign plan partly --shards 1 --grid accept-untested=faults,nodes -- {command}
          2 campaign run partly"
     ));
@@ -83,6 +83,8 @@ fn a_shard_of_an_earlier_release_is_merged_with_a_remark() {
 
     let mut shard: Value = serde_json::from_str(&place.read("plan/shards/0.json")).unwrap();
     shard.as_object_mut().unwrap().remove("build").unwrap();
+    let part = shard["parts"][0].as_object_mut().unwrap();
+    part.remove("subtotal").unwrap();
     place.write("plan/shards/0.json", shard.to_string());
     place.run_all("0 campaign merge plan => an earlier build");
 }

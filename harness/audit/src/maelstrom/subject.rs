@@ -32,6 +32,7 @@ impl Subject for Plan {
 
         Description {
             has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
+            exposed_nodes: Some(affinity.nodes),
             omissions: self.omissions.clone(),
             obligations: self.obligations(),
             affinity: Some(affinity),

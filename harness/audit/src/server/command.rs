@@ -7,6 +7,13 @@ use super::plan::Plan;
 use crate::command::load_flags;
 
 impl Plan {
+    /// Returns the value of `--faults`, such as `all,reset`.
+    pub fn selected_faults(&self) -> String {
+        let mut names = vec![self.nemesis.to_string()];
+        names.extend(self.added.iter().map(|it| it.name.to_owned()));
+        names.join(",")
+    }
+
     /// Returns the command that runs this plan with one seed.
     pub(crate) fn command_line(&self, seed: u64) -> String {
         let path = self.settings.path.display().to_string();
@@ -37,7 +44,9 @@ impl Plan {
                 let run = earlier.run.display().to_string();
                 parts.push(format!("--schedule-from {}", quoted(&run)));
             }
-            None if self.schedule.is_empty() => parts.push(format!("--faults {}", self.nemesis)),
+            None if self.schedule.is_empty() => {
+                parts.push(format!("--faults {}", self.selected_faults()))
+            }
             // The flag would override the file's schedule.
             None => {}
         }

@@ -66,6 +66,9 @@ pub use crate::platform::namespaces::{
 };
 pub use crate::platform::process::clock::has_clocks;
 
+/// The properties that every run checks, besides crashes and liveness. A verdict names them only if they are violated.
+pub const IMPLICIT_PROPERTIES: &[&str] = &[client::results::RESULTS, violations::MEMBERS];
+
 /// Applies the choices of the command line to a subject, and loads its images and test templates.
 pub fn prepare(settings: &mut Settings, choices: Choices) -> Result<(), Failure> {
     settings.prepare(choices, load_images)?;

@@ -1,8 +1,9 @@
 //! A server as a subject of the engine.
 
-use tribunal_checkers::{CheckerEntry, Verdict};
-use tribunal_engine::judge::Outcomes;
+use tribunal_checkers::{Answer, CheckerEntry, Verdict};
+use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::judge::violated::Violated;
+use tribunal_engine::judge::{Outcomes, violated_by};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::nemesis::{Fault, Selection, Target};
 use tribunal_engine::run::coverage::Demands;
@@ -10,19 +11,39 @@ use tribunal_engine::run::events::Timeline;
 use tribunal_engine::subject::{
     Artifacts, Description, HistoryCheck, Observed, Repeat, Setup, Subject,
 };
-use tribunal_histories::{History, NodeId};
+use tribunal_engine::util::deadline::delayed;
+use tribunal_histories::{EventRecord, History, NodeId};
 
 use super::client::results::RESULTS;
 use super::cluster::Cluster;
 use super::ended_run::EndedRun;
-use super::judge::{check_again, judge};
+use super::judge::{check_again, judge, unfinished};
 use super::plan::Plan;
+use super::plugins::model::UNNAMED;
 use super::violations::MEMBERS;
-use crate::ending::logs_in;
+use crate::ending::{CHECKING_GRACE, STOPPED, cut_short, logs_in};
 use crate::interference::Interference;
 use crate::world::{JudgedApart, ValueLimit};
 
 const SUBJECT: &str = "file";
+
+impl Plan {
+    /// Gives the user's model its name in the entries that earlier releases have kept for this workload.
+    pub fn name_model_in(&self, entries: &mut [Regression]) {
+        let (tables, model) = (&self.settings.tables, self.workload.model);
+        if !tables.model.contains_key(model) || tables.checker.contains_key(UNNAMED) {
+            return;
+        }
+
+        let property = CheckerEntry::named(model).map_or(model, |_| violated_by(model));
+        let setup = format!("--workload {} ", self.workload.name);
+        for entry in entries {
+            if entry.symptom.property == UNNAMED && entry.setup.starts_with(&setup) {
+                property.clone_into(&mut entry.symptom.property);
+            }
+        }
+    }
+}
 
 impl Subject for Plan {
     fn describe(&self) -> Description {
@@ -58,6 +79,7 @@ impl Subject for Plan {
         Description {
             claim: (!self.has_clients()).then_some(claim),
             has_faults: !matches!(self.nemesis, Selection::None),
+            exposed_nodes: Some(self.settings.exposed_nodes()),
             omissions: self.omissions.clone(),
             obligations: self.obligations(),
             declarations: self.declarations(),
@@ -85,7 +107,14 @@ impl Subject for Plan {
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let interference = Interference::watch();
-        let run = self.judge(seed, self.make(seed, stop), stop);
+        let ended = self.make(seed, stop);
+        let was_stopped = stop();
+        let mut run = self.judge(seed, ended, &delayed(stop, CHECKING_GRACE));
+
+        // Its operations may be complete, but its waits for late effects were not.
+        if was_stopped && run.outcomes.verdict.answer() == Answer::Valid {
+            run.outcomes.verdict = cut_short(STOPPED.to_owned());
+        }
         interference.apply(run)
     }
 
@@ -158,6 +187,10 @@ impl JudgedApart for Plan {
 
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed {
         judge(self, seed, run, stop)
+    }
+
+    fn judge_unfinished(&self, seed: u64, events: Vec<EventRecord>) -> Outcomes {
+        unfinished::judge(self, seed, events)
     }
 
     fn value_limit(&self) -> ValueLimit {

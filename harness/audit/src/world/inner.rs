@@ -15,16 +15,21 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_engine::conclude::{Conclusion, Expectations};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::{Outcomes, history_of};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::sweep::Finish;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
+use tribunal_histories::EventRecord;
+use tribunal_report::folder::write_history;
 use tribunal_virtual_time::{Gap, hosts, journal};
 
 use super::outcomes::{self, JudgedRun};
+use super::spool;
 use super::value_probe::ValueLimit;
+use crate::ending::{STOPPED, cut_short};
 use crate::timeline;
 
 /// The internal command that carries out an [`InnerRun`].
@@ -46,6 +51,11 @@ pub trait JudgedApart: Subject {
 
     /// Judges the run of a seed.
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed;
+
+    /// Judges the events of a run whose world has ended before it. The verdict is never valid.
+    fn judge_unfinished(&self, seed: u64, events: Vec<EventRecord>) -> Outcomes {
+        Outcomes::new(seed, history_of(events), cut_short(STOPPED.to_owned()))
+    }
 
     /// Returns the limit on the size of the values that warm runs write.
     fn value_limit(&self) -> ValueLimit {
@@ -115,8 +125,21 @@ impl InnerRun {
             let run = plan.make(self.seed, &|| false);
             let folder = inner_folder().join(self.seed.to_string());
             fs::create_dir_all(&folder)?;
-            return Ok(fs::write(folder.join(ENDED), serde_json::to_vec(&run)?)?);
+            fs::write(folder.join(ENDED), serde_json::to_vec(&run)?)?;
+            spool::remove(&folder);
+            return Ok(());
         };
+
+        if let Some(events) = spool::take(finished_dir) {
+            let run = plan.judge_unfinished(self.seed, events);
+            write_history(finished_dir, &run.history)?;
+            let judged = JudgedRun {
+                run: Observed::new(run, Evidence::default()),
+                doubts: Vec::new(),
+                accepted: Vec::new(),
+            };
+            return Ok(outcomes::write(finished_dir, judged)?);
+        }
 
         // The judge removes empty files.
         let journal = fs::read(finished_dir.join(timeline::JOURNAL));

@@ -19,6 +19,7 @@ mod recipe;
 mod replay;
 mod script;
 pub(crate) mod snapshots;
+mod spool;
 mod steering;
 mod trial;
 mod value_probe;
@@ -64,6 +65,7 @@ pub(crate) use script::{
     scripted_holds, wait_limit_us,
 };
 use script::{read_script, take_script};
+pub(crate) use spool::Spool;
 pub(crate) use steering::{Steering, begin_test, workload_options};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;
@@ -92,6 +94,8 @@ pub struct InVirtualTime<E> {
     tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
+    /// The number of scripts that may run at a time.
+    jobs: usize,
     value_limit: ValueLimit,
     /// The result of its probe.
     value_bytes_max: Arc<OnceLock<u64>>,
@@ -135,6 +139,7 @@ pub fn in_virtual_time<E: JudgedApart>(
         limit,
         tried: Arc::default(),
         corpus: None,
+        jobs: 1,
     };
     plans.into_iter().enumerate().map(in_world).collect()
 }
@@ -144,6 +149,13 @@ pub fn seeds_folder(run: &Path, workload: Option<&str>) -> PathBuf {
     let nodes = run.join("nodes");
     let separate = workload.map(|name| nodes.join(name));
     separate.filter(|it| it.is_dir()).unwrap_or(nodes)
+}
+
+/// Sets the number of parallel runs for shrinking and for kept failures.
+pub fn limit_jobs<E>(plans: &mut [InVirtualTime<E>], jobs: usize) {
+    for plan in plans {
+        plan.jobs = jobs;
+    }
 }
 
 /// Makes a sweep over these plans a search that continues from a corpus.
@@ -462,6 +474,10 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
 
     fn declarations(&self) -> Declarations {
         self.describe().declarations
+    }
+
+    fn jobs(&self) -> usize {
+        self.jobs
     }
 
     fn has_real_programs(&self) -> bool {

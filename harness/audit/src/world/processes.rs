@@ -1,11 +1,14 @@
 //! The processes of a run: one for its world, and one that judges its results.
 
 use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use tribunal_checkers::Answer;
+use tribunal_engine::util::deadline::delayed;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
@@ -13,8 +16,9 @@ use super::cpu::ProcessTime;
 use super::outcomes::{self, JudgedRun};
 use super::recipe::Recipe;
 use super::script::second_part_after;
-use super::snapshots;
+use super::{snapshots, spool};
 use crate::embedded;
+use crate::ending::{CHECKING_GRACE, STOPPED, cut_short};
 use crate::interference::{Interference, killed_from_outside};
 use crate::platform::pinned::Pinned;
 
@@ -26,8 +30,6 @@ const KILLED: Ending = Ending::Exited { code: 0, signal: 9 };
 
 /// The log with the standard error of all programs in a world, and of the process that judges it.
 pub(super) const LOG: &str = "world.log";
-
-const STOPPED: &str = "the run was stopped early";
 
 /// The time between two checks whether a process has ended.
 pub(super) const TICK: Duration = Duration::from_millis(10);
@@ -42,7 +44,16 @@ pub(super) fn run_and_judge(
     let interference = Interference::watch();
     let outcome = run_world(recipe, folder, stop);
     interference.check()?;
-    let outcome = outcome?;
+
+    // Only the runs of a sweep can show something new, so others stop at once.
+    let is_new = recipe.script.is_none() && !recipe.is_replay;
+    let later = delayed(stop, CHECKING_GRACE);
+    let stop_judge: &dyn Fn() -> bool = if is_new { &later } else { stop };
+
+    let outcome = match outcome {
+        Err(why) if is_new => return judge_unfinished(recipe, folder, why, stop_judge),
+        outcome => outcome?,
+    };
     if outcome.ending == KILLED {
         return Err(killed_from_outside());
     }
@@ -53,16 +64,15 @@ pub(super) fn run_and_judge(
     );
     recipe.ended(outcome);
     recipe.write(folder).map_err(|error| error.to_string())?;
-    if ending == Ending::TimeLimit {
-        return Err(format!("{ending}; raise --run-timeout"));
-    }
     if ending != COMPLETE {
-        return Err(format!("{ending} {}", last_log_line(folder))
-            .trim_end()
-            .to_owned());
+        let why = match ending {
+            Ending::TimeLimit => format!("{ending}; raise --run-timeout"),
+            _ => format!("{ending} {}", last_log_line(folder)),
+        };
+        return judge_unfinished(recipe, folder, why.trim_end().to_owned(), stop_judge);
     }
 
-    let ended = judge(recipe, folder, stop);
+    let ended = judge(recipe, folder, stop_judge);
     interference.check().and(ended)?;
 
     let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
@@ -73,6 +83,26 @@ pub(super) fn run_and_judge(
     if fs::metadata(folder.join(LOG)).is_ok_and(|log| log.len() == 0) {
         // If the file cannot be removed, that does no harm.
         let _ = fs::remove_file(folder.join(LOG));
+    }
+    Ok(judged)
+}
+
+/// Has the history so far judged, after a world has ended early. `why` is the verdict unless there is a violation.
+fn judge_unfinished(
+    recipe: &Recipe,
+    folder: &Path,
+    why: String,
+    stop: &dyn Fn() -> bool,
+) -> Result<JudgedRun, String> {
+    let has_history = recipe.script.is_none() && folder.join(spool::FILE).exists();
+    if !has_history || judge(recipe, folder, stop).is_err() {
+        return Err(why);
+    }
+
+    let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
+    let verdict = &mut judged.run.outcomes.verdict;
+    if verdict.answer() != Answer::Invalid {
+        *verdict = cut_short(why);
     }
     Ok(judged)
 }
@@ -137,7 +167,9 @@ fn wait_for_end(
         .create(true)
         .append(true)
         .open(folder.join(LOG));
+    // Ctrl-C in a terminal must not reach it.
     command
+        .process_group(0)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(log.map_err(failed)?);

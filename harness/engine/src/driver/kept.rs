@@ -4,15 +4,19 @@ use anyhow::Result;
 use tribunal_checkers::Answer;
 
 use super::fit::{Obstacle, SubjectFile, fit};
+use super::unchecked::unchecked;
 use super::{Driver, KeptRun, Phase};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{
-    Injected, Needs, Regression, Rerun, Standing, State, Symptom, damage, known_in,
+    Checks, Injected, Needs, Regression, Rerun, Standing, State, Symptom, assertion_named, damage,
+    known_in,
 };
 use crate::investigate::shrink::{Budget, search_near};
 use crate::investigate::{Effort, Investigator};
 use crate::judge::Outcomes;
+use crate::judge::violated::Violated;
 use crate::plan::script::{Layout, Script};
+use crate::run::assertions::Assertions;
 use crate::subject::{Repeat, Subject};
 use crate::util::command::of_trace;
 use crate::util::deadline::Deadline;
@@ -74,6 +78,20 @@ impl Kept {
             groups: Vec::from_iter(layout.groups.into_iter().filter(|it| !it.is_empty())),
             script: finding.script.clone(),
             ..Regression::default()
+        }
+    }
+
+    /// Returns whether a symptom is that of an assertion which a correct program must still reach.
+    pub fn must_reach(&self, symptom: &Symptom, seen: &Assertions) -> bool {
+        let Violated::Assertion(message) = Violated::named(&symptom.property) else {
+            return false;
+        };
+        match assertion_named(seen, message) {
+            Some(assertion) => !assertion.kind.is_optional(),
+            None => self
+                .entries
+                .iter()
+                .any(|it| it.symptom == *symptom && it.must_reach),
         }
     }
 
@@ -171,11 +189,8 @@ impl Driver<'_> {
 
         // Only shrinking proves that a script fails, because its timing differs slightly from that of the original run.
         // So the seed of an entry that was never shrunk runs too.
-        let has_passed = matches!(
-            standing.state,
-            State::Passes { .. } | State::NotTriggered { .. } | State::NotRecovered { .. }
-        );
-        if has_passed && entry.needs.is_none() {
+        let is_unchecked = matches!(standing.state, State::NotRun { .. });
+        if (has_passed(standing) || is_unchecked) && fit.script.is_some() && entry.needs.is_none() {
             let of_seed = self.run_entry(entry, fit.plan, None)?;
             if of_seed.state >= State::FailsDifferently {
                 *standing = of_seed;
@@ -200,7 +215,13 @@ impl Driver<'_> {
         let test = self.test;
         let subject = self.subjects[plan];
         let stop = &|| test.is_interrupted();
-        let (mut standing, run, script) = self.repeat(entry, subject, script);
+        let (mut standing, run, script, checks) = self.repeat(entry, subject, script);
+        let file = test.kept.subject_file.as_ref();
+        if has_passed(&standing)
+            && let Some(obstacle) = unchecked(entry, subject, file, (&run, &checks))
+        {
+            obstacle.record(&mut standing);
+        }
 
         let mut refined = None;
         let mut recording = None;
@@ -253,13 +274,14 @@ impl Driver<'_> {
         Ok(standing)
     }
 
-    /// Runs near the script of an entry, or else its seed. Also returns the deciding run and its script.
+    /// Runs near the script of an entry, or else its seed. Also returns the deciding run, its script, and what was
+    /// checked.
     fn repeat(
         &self,
         entry: &Regression,
         subject: &dyn Subject,
         script: Option<&Script>,
-    ) -> (Standing, Outcomes, Option<Script>) {
+    ) -> (Standing, Outcomes, Option<Script>, Checks) {
         let mut standing = Standing::of(entry);
         let stop = || self.test.is_interrupted();
         let fails = |run: &Outcomes| {
@@ -272,7 +294,7 @@ impl Driver<'_> {
             let nearby = search_near(scripted, (entry.seed, script), count, &fails, &stop);
             standing.state = nearby.state;
             standing.evidence = nearby.evidence;
-            return (standing, nearby.run, Some(nearby.script));
+            return (standing, nearby.run, Some(nearby.script), nearby.checks);
         }
 
         let deadline = Deadline::in_time(self.test.options.run_limit);
@@ -291,8 +313,22 @@ impl Driver<'_> {
                 why: run.verdict.sentences.join("\n"),
             },
         };
-        (standing, run, None)
+
+        let mut checks = Checks::default();
+        checks.add(&run, &standing.evidence);
+        (standing, run, None, checks)
     }
+}
+
+/// Returns whether the runs of an entry have verdicts, and none of them fails.
+fn has_passed(standing: &Standing) -> bool {
+    matches!(
+        standing.state,
+        State::SeedPasses
+            | State::Passes { .. }
+            | State::NotTriggered { .. }
+            | State::NotRecovered { .. }
+    )
 }
 
 /// Returns the finding for a run in which an entry still fails. It was shrunk before it was kept.

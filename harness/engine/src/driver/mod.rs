@@ -15,8 +15,10 @@ mod investigation;
 mod kept;
 mod listener;
 mod requested;
+mod subtotal;
 #[cfg(test)]
 mod tests;
+mod unchecked;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -29,6 +31,8 @@ pub use self::investigation::ShrinkLimits;
 pub use self::kept::Kept;
 pub use self::listener::{KeptRun, Listener, Phase};
 pub use self::requested::Requested;
+use self::subtotal::Expected;
+pub use self::subtotal::Subtotal;
 use crate::conclude::{Conclusion, Expectations};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{Excusing, Standing, known_in};
@@ -61,6 +65,7 @@ pub struct Results {
     pub standings: Vec<Standing>,
     /// False if only kept failures have run.
     pub has_swept: bool,
+    expected: Expected,
 }
 
 /// A distinct failure.
@@ -153,6 +158,7 @@ impl Driver<'_> {
             left_out,
             standings: self.standings,
             has_swept,
+            expected: Expected::of(expected),
         })
     }
 

@@ -5,7 +5,7 @@
 //! [Delta debugging](crate::investigate::delta) then removes the first read, which leaves two operations and one fault.
 //!
 //! Runs of real servers are too slow for delta debugging alone, so they are first [cut](super::shrink::cuts) in larger pieces.
-//! Candidates run on all cores. The result does not depend on the number of cores.
+//! Candidates run in parallel. The result does not depend on the number of cores.
 
 mod cuts;
 mod excerpts;
@@ -23,7 +23,7 @@ use std::time::Duration;
 use tracing::{debug, trace};
 use tribunal_histories::{Digest, Process};
 
-use self::trials::{Trials, cores, in_parallel};
+use self::trials::{Trials, in_parallel};
 use crate::investigate::delta::DeltaDebugging;
 use crate::investigate::regression::Needs;
 use crate::judge::Outcomes;
@@ -238,7 +238,7 @@ impl DeltaDebugging for Shrinker<'_> {
 
     fn batch_size(&self) -> usize {
         // With more candidates than cores, a core need not wait for the slowest run of a batch.
-        4 * cores()
+        4 * self.trials.subject.jobs()
     }
 
     fn fails(&mut self, parts: &[Part]) -> Option<Failing> {
@@ -334,11 +334,16 @@ impl Shrinker<'_> {
             base.with(&candidates[index])
                 .with_partitions_up_to(longest_us)
         };
-        let found = in_parallel(chosen.len(), self.stop, &|trial, cancelled| {
-            let (index, variation) = chosen[trial];
-            let shared_us = shared_us(best, &candidates[index]);
-            trials.failing(&script(index), variation, shared_us, cancelled)
-        });
+        let found = in_parallel(
+            trials.subject.jobs(),
+            chosen.len(),
+            self.stop,
+            &|trial, cancelled| {
+                let (index, variation) = chosen[trial];
+                let shared_us = shared_us(best, &candidates[index]);
+                trials.failing(&script(index), variation, shared_us, cancelled)
+            },
+        );
 
         // Cancelled runs are not counted, so the count is the same on every machine.
         let passed = found.as_ref().map_or(chosen.len(), |(trial, _)| *trial);

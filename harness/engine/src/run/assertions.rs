@@ -19,6 +19,11 @@ pub enum AssertionKind {
 }
 
 impl AssertionKind {
+    /// Returns whether a correct program may never reach it.
+    pub(crate) fn is_optional(self) -> bool {
+        matches!(self, Self::AlwaysOrUnreachable | Self::Unreachable)
+    }
+
     /// Returns whether it names something that the search should reach, and so cannot fail.
     pub fn is_goal(self) -> bool {
         matches!(self, Self::Sometimes | Self::Reachable)
@@ -56,11 +61,7 @@ impl Assertion {
 
     /// Returns whether it has to hold in some run. One that has failed is a violation instead.
     pub(crate) fn is_due(&self) -> bool {
-        let is_optional = matches!(
-            self.kind,
-            AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable
-        );
-        !is_optional && !self.has_failed()
+        !self.kind.is_optional() && !self.has_failed()
     }
 
     /// Returns whether it has to hold in some run, and never did.
@@ -126,6 +127,20 @@ impl Assertions {
             Some(true) => assertion.held.runs = 1,
             Some(false) => assertion.did_not_hold.runs = 1,
             None => {}
+        }
+    }
+
+    /// Adds the assertions of other runs.
+    pub(crate) fn add(&mut self, others: &Self) {
+        for new in others.iter() {
+            let sum = self.entry(new.kind, &new.message, &new.location);
+            for (sum, new) in [
+                (&mut sum.held, new.held),
+                (&mut sum.did_not_hold, new.did_not_hold),
+            ] {
+                sum.runs += new.runs;
+                sum.seed = sum.seed.into_iter().chain(new.seed).min();
+            }
         }
     }
 

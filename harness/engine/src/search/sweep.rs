@@ -30,7 +30,7 @@ use crate::search::divergence::Divergence;
 use crate::search::guide::{Guide, Searched, Turn};
 pub use crate::search::totals::{Ended, Run};
 use crate::search::totals::{RepeatedRun, Totals};
-use crate::subject::{Description, Sampling, Subject};
+use crate::subject::{Description, Repeat, Sampling, Subject};
 
 /// The options of a sweep.
 #[derive(Clone, Debug)]
@@ -256,10 +256,16 @@ impl SweepState<'_> {
 
     /// Returns the next run to begin, if there is one, with its turn if the guide has chosen it.
     fn next_run(&self) -> Option<(Run, Option<Turn>)> {
-        if self.closed.load(Ordering::Relaxed) || self.interrupted.load(Ordering::Relaxed) {
+        if self.closed.load(Ordering::Relaxed) {
             return None;
         }
         let begun = self.begun.fetch_add(1, Ordering::Relaxed);
+        // An audit may have made its first run before the sweep, and an interrupt must not lose that.
+        let may_exist = begun == 0
+            && matches!(self.subjects[0].repeat(), Repeat::Script(it) if it.has_real_programs());
+        if self.interrupted.load(Ordering::Relaxed) && !may_exist {
+            return None;
+        }
         if self.quota.runs.is_some_and(|runs| begun >= runs) {
             return None;
         }

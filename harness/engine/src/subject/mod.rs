@@ -152,6 +152,8 @@ impl Repeat<'_> {
 }
 
 /// The facts about a subject that do not depend on the seed.
+///
+/// A field that affects the verdict must also be stored in a [`Subtotal`](crate::driver::Subtotal).
 #[derive(Clone, Debug)]
 pub struct Description {
     /// The name of the protocol, or of the kind of system.
@@ -162,6 +164,8 @@ pub struct Description {
     pub declarations: Declarations,
     /// True if faults were requested.
     pub has_faults: bool,
+    /// The number of nodes that faults may hit, if it is known.
+    pub exposed_nodes: Option<usize>,
     /// The requested faults that are skipped because the system does not claim to survive them.
     pub skipped_faults: Option<String>,
     /// What all runs leave out.
@@ -202,6 +206,7 @@ impl Description {
             declarations: Declarations::built_in(demands.workload),
             demands,
             has_faults: true,
+            exposed_nodes: None,
             skipped_faults: None,
             omissions: Vec::new(),
             sampling: Sampling::Always,
@@ -234,6 +239,14 @@ impl Description {
         }
     }
 
+    /// Lists the selected faults that can hit no node in a cluster of this size, each with a sentence that says so.
+    pub fn impossible_faults(&self) -> Vec<(&'static str, String)> {
+        let families = self.demands.families.iter();
+        Vec::from_iter(
+            families.filter_map(|it| Some((it.name, it.explain_no_target(self.exposed_nodes?)?))),
+        )
+    }
+
     /// Returns whether only some seeds run the subject.
     pub fn is_sampled(&self) -> bool {
         matches!(self.sampling, Sampling::Random | Sampling::Guided)
@@ -241,7 +254,7 @@ impl Description {
 }
 
 /// Which seeds of a sweep run a subject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Sampling {
     /// Every seed.
     Always,

@@ -42,6 +42,11 @@ pub trait Scripted: Sync {
         usize::MAX
     }
 
+    /// Returns how many scripts may run at a time.
+    fn jobs(&self) -> usize {
+        std::thread::available_parallelism().map_or(1, usize::from)
+    }
+
     /// Discards the recordings of all attempts but one, and returns the command that replays it.
     fn keep(&self, _seed: u64, _attempt: Option<Attempt>) -> Option<String> {
         None

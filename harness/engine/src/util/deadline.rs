@@ -1,5 +1,6 @@
 //! A limit in real time.
 
+use std::cell::OnceCell;
 use std::time::{Duration, Instant};
 
 /// The moment in real time at which shrinking stops. Simulations never read it.
@@ -31,4 +32,10 @@ impl Deadline {
     pub fn elapsed(&self) -> Duration {
         self.began.elapsed()
     }
+}
+
+/// Returns a signal to stop that follows another one after some time.
+pub fn delayed(stop: &dyn Fn() -> bool, grace: Duration) -> impl Fn() -> bool {
+    let deadline = OnceCell::new();
+    move || stop() && deadline.get_or_init(|| Deadline::in_time(grace)).is_over()
 }

@@ -23,6 +23,7 @@ impl Subject for Plan {
 
         Description {
             has_faults: !matches!(self.nemesis, Selection::None),
+            exposed_nodes: Some(self.nodes),
             skipped_faults: left_out.and_then(|left_out| self.nemesis.describe_left_out(left_out)),
             sampling: match (self.is_drawn, self.is_guided) {
                 (false, _) => Sampling::Always,

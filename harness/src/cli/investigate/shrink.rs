@@ -71,6 +71,15 @@ pub(crate) struct Args {
     #[arg(long, alias = "shrink-budget", value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
     budget: Duration,
 
+    /// For an audit in virtual time, stop after this many runs instead of after the default --budget
+    #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS", help_heading = LIMITS)]
+    shrink_runs: Option<usize>,
+
+    /// Number of parallel runs of an audit in virtual time [default: one per core]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", help_heading = LIMITS)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+
     /// Maximum states of each search
     #[arg(long, alias = "states", value_name = "N", default_value = "1000000", help_heading = LIMITS)]
     max_states: usize,
@@ -86,6 +95,13 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     match Recording::find(args.trace.as_deref(), &args.report.out)? {
+        // A value from a variable or a profile is meant for all commands.
+        Recording::Trace(_) | Recording::Check(_)
+            if resolved.is_typed("jobs") || resolved.is_typed("shrink-runs") =>
+        {
+            let why = "--jobs and --shrink-runs need an audit in virtual time, and this run is not one; remove them";
+            Err(Failure::usage(why).into())
+        }
         Recording::Trace(path) => shrink_trace(args, resolved, path),
         Recording::World(folder) => shrink_world(args, resolved, &folder),
         Recording::Check(folder) => shrink_check(args, resolved, &folder),
@@ -224,7 +240,10 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     job.seeds.seed = Some(seed);
     job.workload = Some(workload);
     job.answer.shrink = Effort::On;
-    job.answer.shrink_budget = Some(args.budget);
+    let has_budget = args.shrink_runs.is_none() || !resolved.is_default("budget");
+    job.answer.shrink_budget = has_budget.then_some(args.budget);
+    job.answer.shrink_runs = args.shrink_runs;
+    job.parallel_runs = args.jobs;
     job.answer.regressions.file = None;
     job.answer.regressions.shrunk = is_shrunk.then_some(entry);
     job.report_to(&args.report)?;

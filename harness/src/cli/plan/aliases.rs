@@ -56,7 +56,7 @@ pub(crate) fn with_old_variables(command: Command) -> Command {
 }
 
 /// Returns the environment variable for each name of a flag.
-fn variables(arg: &Arg) -> Vec<String> {
+pub(super) fn variables(arg: &Arg) -> Vec<String> {
     let shouted = |name: &str| name.to_uppercase().replace('-', "_");
     let variable = arg.get_env().and_then(|variable| variable.to_str());
     let prefix = variable.zip(arg.get_long());

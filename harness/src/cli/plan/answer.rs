@@ -134,6 +134,10 @@ pub(crate) struct AnswerArgs {
     #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS")]
     pub(crate) shrink_runs: Option<usize>,
 
+    /// Write the counts behind the verdict to this file, for a campaign (internal)
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub(crate) subtotal: Option<PathBuf>,
+
     #[command(flatten)]
     pub(crate) regressions: RegressionArgs,
 }

@@ -33,6 +33,7 @@ const SWEEP_FLAGS: &[&str] = &[
     "shrink",
     "shrink-budget",
     "shrink-runs",
+    "subtotal",
     "test-count",
     "verbose",
 ];

@@ -6,6 +6,7 @@ pub(crate) mod command_line;
 #[cfg(test)]
 pub(crate) mod flag_reference;
 pub(crate) mod help;
+pub(crate) mod pinned;
 pub(crate) mod profile;
 pub(crate) mod seeds;
 pub(crate) mod simulation;

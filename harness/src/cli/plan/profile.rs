@@ -142,6 +142,24 @@ fn as_argument(value: &Value) -> Option<String> {
 }
 
 impl Profile {
+    /// Returns a profile with these values, which come from `place`.
+    pub(super) fn of(values: &SortedMap<String, String>, place: &str) -> Self {
+        let setting = |value: &str| Setting {
+            value: value.to_owned(),
+            place: place.to_owned(),
+            depth: 0,
+        };
+        let settings = values.iter().map(|(key, it)| (key.clone(), setting(it)));
+        Self {
+            name: PROFILE.to_owned(),
+            settings: settings.collect(),
+        }
+    }
+
+    pub(super) fn value(&self, key: &str) -> Option<&str> {
+        Some(&self.settings.get(key)?.value)
+    }
+
     /// Returns whether it leaves all defaults as they are.
     pub(crate) fn is_empty(&self) -> bool {
         self.settings.is_empty()
@@ -290,11 +308,16 @@ impl Resolved {
 
     /// Returns the values that the environment and this command's profile give to the flags of another command.
     pub(crate) fn configured<T: clap::Args>(&self) -> anyhow::Result<T> {
-        let value = |flag| self.get(flag).map(|it| &*it.value);
-        let profile = load(value("config").map(Path::new), value("profile"))?;
+        let profile = self.profile()?;
         let command = with_old_variables(T::augment_args(Command::new("")));
         let command = command.mut_args(|arg| profile.with_default(arg));
         Ok(T::from_arg_matches(&command.try_get_matches_from([""])?)?)
+    }
+
+    /// Loads this command's profile.
+    pub(super) fn profile(&self) -> Result<Profile, Failure> {
+        let value = |flag| self.get(flag).map(|it| &*it.value);
+        load(value("config").map(Path::new), value("profile"))
     }
 
     fn get(&self, flag: &str) -> Option<&Origin> {

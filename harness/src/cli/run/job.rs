@@ -57,6 +57,8 @@ pub(crate) struct Job {
     pub(crate) parameters: Vec<(String, String)>,
     /// The index of the only workload to run.
     pub(crate) workload: Option<usize>,
+    /// The number of parallel runs of an audit.
+    pub(crate) parallel_runs: Option<u16>,
     needs_virtual_time: bool,
     /// The command line and the flags of the parent, which the run folder records.
     arguments: Vec<String>,
@@ -71,6 +73,7 @@ impl Job {
             answer,
             parameters: Vec::new(),
             workload: None,
+            parallel_runs: None,
             needs_virtual_time: false,
             arguments: parent.arguments.clone(),
             flags: parent.flags.clone(),
@@ -195,6 +198,9 @@ impl Job {
         }
         if let Some(index) = self.workload {
             plan.select_workload(index);
+        }
+        if let Some(jobs) = self.parallel_runs {
+            plan.set_jobs(jobs);
         }
         plan.set(&self.parameters)?;
         self.apply(plan.sweep_mut(), &mut resolved);

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tribunal_engine::conclude::Conclusion;
-use tribunal_engine::driver::{Found, Results, Test};
+use tribunal_engine::driver::{Found, Results, Subtotal, Test};
 use tribunal_engine::investigate::regression::State;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::search::guide::Searched;
@@ -152,6 +152,9 @@ impl<'a> SweepCommand<'a> {
 
         let mut results = results?;
         results.conclusion.elapsed += self.earlier;
+        if let Some(path) = &self.answer.subtotal {
+            write_json(path, &Subtotal::of(subjects, &results))?;
+        }
         Ok(self.report(subjects, what, (seeds, options), &results, seen))
     }
 
@@ -188,11 +191,12 @@ impl<'a> SweepCommand<'a> {
             report.statistics.extend(cpu_shares());
         }
 
-        // More seeds do not help if the system never started.
+        // More seeds do not help if the system never started, or is too small for its faults.
         let totals = &conclusion.totals;
         let is_broken =
             totals.operations.ok == 0 && totals.valid == 0 && !totals.undecided.is_empty();
-        if first.is_none() && results.has_swept && !is_broken {
+        let is_too_small = !subjects[0].describe().impossible_faults().is_empty();
+        if first.is_none() && results.has_swept && !is_broken && !is_too_small {
             let next = next_flags(
                 subjects,
                 (seeds, options),
@@ -235,8 +239,9 @@ impl<'a> SweepCommand<'a> {
         let (finding, is_test) = (&found.finding, tribunal_audit::embedded::host().is_some());
         let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
         let folder = self.folder.failure_path(&failure.id);
+        let assertions = &results.conclusion.totals.evidence.assertions;
         self.regressions
-            .prepare(self.command, finding, subject, &folder);
+            .prepare(self.command, finding, subject, assertions, &folder);
 
         let mut flags = finding.subject.flags.clone();
         flags.push(("seed", finding.run.seed.to_string()));

@@ -37,7 +37,7 @@ use self::recovery::RecoveryWatch;
 use self::sabotage::Sabotage;
 use self::triggers::CallTriggers;
 use crate::server::plan::Plan;
-use crate::world::Steering;
+use crate::world::{Spool, Steering};
 
 pub(super) struct Cluster {
     run: RunContext,
@@ -54,6 +54,7 @@ pub(super) struct Cluster {
     /// In virtual time, once the workload has started.
     triggers: Option<CallTriggers>,
     steering: Steering,
+    spool: Spool,
     last_poll: Instant,
 }
 
@@ -73,6 +74,7 @@ impl Cluster {
             sabotage: Sabotage::default(),
             triggers: None,
             steering: Steering::default(),
+            spool: Spool::default(),
         })
     }
 }

@@ -17,6 +17,18 @@ use tribunal_histories::{NodeId, SortedMap};
 use tribunal_virtual_time::nodes::retime;
 
 use super::Cluster;
+use crate::Time;
+
+impl Cluster {
+    /// Saves the history so far, if the run is in a world.
+    fn save_history(&mut self) {
+        let run = &mut self.run;
+        if run.plan.time == Time::Virtual && run.has_begun {
+            let saved = self.spool.save(run.seed, run.log.events(), run.now_us());
+            run.ok_or_abort(saved.map_err(|error| format!("cannot save the history: {error}")));
+        }
+    }
+}
 
 impl SystemUnderTest for Cluster {
     fn declarations(&self) -> Declarations {
@@ -67,6 +79,9 @@ impl SystemUnderTest for Cluster {
     fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
         self.poll_if_due();
         self.clients.note_begun(&mut self.run);
+        if self.spool.is_due(self.run.now_us()) {
+            self.save_history();
+        }
         self.nodes.follow_logs(&self.run);
         self.final_rounds.poll(&self.run);
         let ended = self.clients.poll_commands(&mut self.run, &mut self.nodes);
@@ -87,6 +102,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
+        self.save_history();
         if self.sabotage.keeps_nodes_down {
             return;
         }

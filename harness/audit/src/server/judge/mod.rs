@@ -12,6 +12,7 @@ mod recovery;
 mod redelivery;
 mod stored;
 mod success;
+pub(super) mod unfinished;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

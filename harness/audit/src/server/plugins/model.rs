@@ -22,9 +22,13 @@ use tribunal_checkers::model::{Misfit, Model, Recorded, Semantics, Shape};
 use tribunal_checkers::{CheckRequest, Limits, Verdict, check_with};
 use tribunal_histories::{History, Value};
 
+use crate::ending::attributed_to;
 use crate::output::shown;
 use crate::platform::process::program::{Program, ProgramStart};
 use crate::server::failure::with_log;
+
+/// The name that the checker has for any such model. Earlier releases wrote it to regression files.
+pub(crate) const UNNAMED: &str = "program";
 
 /// An operation as the program is asked about it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
@@ -134,7 +138,7 @@ impl ProgramModel {
 }
 
 impl Model for ProgramModel {
-    const NAME: &'static str = "program";
+    const NAME: &'static str = UNNAMED;
     const ABOUT: &'static str = "A model that a subject file defines.";
     const OPERATIONS: &'static [Shape] = &[];
 
@@ -193,5 +197,8 @@ pub(crate) fn check(
     if let Some(why) = model.oracle().failure.take() {
         return undecided(why);
     }
-    verdict.unwrap_or_else(|error| undecided(format!("does not match the history: {error}")))
+    match verdict {
+        Ok(verdict) => attributed_to(name, verdict),
+        Err(error) => undecided(format!("does not match the history: {error}")),
+    }
 }

@@ -99,7 +99,7 @@ pub(super) fn of_sweep(
         rows.push(of_any_fault(count, &totals.evidence));
     }
     explain_stops(&mut rows, &totals.evidence);
-    explain_idle_faults(&mut rows, &totals.evidence);
+    explain_idle_faults(&mut rows, described, &totals.evidence);
     if totals.runs >= THOROUGH_RUNS
         && let Some(subject) = described.last()
     {
@@ -131,15 +131,16 @@ fn of_any_fault(count: u64, evidence: &Evidence) -> Row {
     }
 }
 
-/// Gives the rows that lack a fault their cause, if the fault was injected and knows why it had no effect.
-fn explain_idle_faults(rows: &mut [Row], evidence: &Evidence) {
-    for (family, why) in without_effect(evidence) {
+/// Gives the rows that lack a fault their cause, if the fault knows why it had no effect.
+fn explain_idle_faults(rows: &mut [Row], subjects: &[Description], evidence: &Evidence) {
+    let idle = without_effect(evidence).map(|(family, why)| (family, why.to_owned()));
+    for (family, why) in idle.chain(subjects.iter().flat_map(Description::impossible_faults)) {
         let is_about_it = |row: &&mut Row| match &row.obligation {
-            Obligation::Fault { name } => name.split(':').next() == Some(family),
+            Obligation::Fault { name } => name == family || name.split(':').next() == Some(family),
             other => *other == Obligation::AnyFault,
         };
         for row in rows.iter_mut().filter(is_about_it) {
-            *row = row.clone().or_because(Cause::NoEffect(why.to_owned()));
+            *row = row.clone().or_because(Cause::NoEffect(why.clone()));
         }
     }
 }

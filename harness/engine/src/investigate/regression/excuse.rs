@@ -364,6 +364,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
         self.layout.clone()
     }
 
+    fn jobs(&self) -> usize {
+        self.scripted().jobs()
+    }
+
     fn has_real_programs(&self) -> bool {
         self.scripted().has_real_programs()
     }

@@ -18,7 +18,8 @@
 //!   at 1.500000 final [0,"read","x",null]
 //! ```
 //!
-//! Version 3 adds `faults`, `damage`, `groups` and `sync`. A file has the lowest version that its entries need.
+//! Version 3 adds `faults`, `damage`, `groups` and `sync`, and version 4 `must-reach`. A file has the lowest version
+//! that its entries need.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
@@ -40,7 +41,7 @@ const HEADER: &str = "# Failures that tests have found. They run first. Commit t
 
 /// The start of the line with the format version. It is a comment, so that the first release can read version 1.
 const VERSION_PREFIX: &str = "# format version ";
-const VERSION: u32 = 3;
+const VERSION: u32 = 4;
 
 /// The latest time in a script, in seconds.
 const SECONDS_MAX: f64 = 1e6;
@@ -129,6 +130,7 @@ fn parse_line(
         "failure" if rest.chars().all(char::is_alphanumeric) => entry.id = text,
         "violates" => entry.symptom.property = text,
         "symptom" => entry.symptom.detail = text,
+        "must-reach" if rest.is_empty() => entry.must_reach = true,
         "needs" => entry.needs = Some(Needs::parse(rest)),
         "faults" => entry.faults = Some(Needs::parse(rest)),
         "damage" => entry.damage = Some(rest.parse().context("expected a number")?),
@@ -139,7 +141,7 @@ fn parse_line(
         "setup" => entry.setup = text,
         "at" => parse_event(rest, entry.script.get_or_insert_default())?,
         _ => bail!(
-            "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, at"
+            "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, must-reach, at"
         ),
     }
     Ok(())
@@ -199,7 +201,12 @@ fn parse_event(text: &str, script: &mut Script) -> Result<()> {
 /// Returns the lowest format version that can hold an entry.
 fn version_of(entry: &Regression) -> u32 {
     let starts_synced = entry.script.as_ref().is_some_and(|it| it.starts_synced);
-    if starts_synced || entry.faults.is_some() || entry.damage.is_some() || !entry.groups.is_empty()
+    if entry.must_reach {
+        4
+    } else if starts_synced
+        || entry.faults.is_some()
+        || entry.damage.is_some()
+        || !entry.groups.is_empty()
     {
         3
     } else if entry.id.is_empty() {
@@ -232,6 +239,9 @@ pub fn render(entry: &Regression, history: &History) -> String {
     ];
     for (key, value) in fields.iter().filter(|it| !it.1.is_empty()) {
         text += &format!("  {key} {}\n", one_line(value));
+    }
+    if entry.must_reach {
+        text += "  must-reach\n";
     }
 
     for (at_us, event) in entry.script.iter().flat_map(|it| events(it, history)) {

@@ -5,6 +5,7 @@
 
 mod acceptance;
 mod anomalies;
+mod checks;
 mod excuse;
 pub mod file;
 mod needs;
@@ -15,10 +16,13 @@ mod symptom;
 mod tests;
 
 pub use self::anomalies::damage;
+pub use self::checks::Checks;
+pub(crate) use self::checks::assertion_named;
 pub use self::excuse::{Excusing, known_in};
 pub use self::needs::{Injected, Needs};
 pub use self::rerun::Rerun;
 pub use self::standing::{Standing, State};
+pub(crate) use self::symptom::as_stored;
 pub use self::symptom::{Symptom, in_group};
 use crate::plan::script::Script;
 
@@ -31,6 +35,8 @@ pub struct Regression {
     /// The fingerprint. It is empty if the entry is only a seed.
     pub id: String,
     pub symptom: Symptom,
+    /// True if it violates an assertion that a correct program must still reach.
+    pub must_reach: bool,
     /// `None` if the failure was not shrunk.
     pub needs: Option<Needs>,
     /// The kinds of faults that its run had, if that was in real time and so has no script.

@@ -58,6 +58,11 @@ pub(super) fn property_of(part: &Verdict) -> String {
         Some(_) => violated_by(&part.checker),
         None => &part.checker,
     };
+    as_stored(property)
+}
+
+/// Returns the name of a property as a regression file has it.
+pub(crate) fn as_stored(property: &str) -> String {
     Vec::from_iter(property.split_whitespace()).join(" ")
 }
 

@@ -13,7 +13,7 @@ use tribunal_histories::{History, NodeId, Outcome};
 
 use super::cuts::{AFTERMATH_US, LONG_WARM_UP, renamings};
 use super::trials::in_parallel;
-use crate::investigate::regression::State;
+use crate::investigate::regression::{Checks, State};
 use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
 use crate::plan::affinity::Affinity;
@@ -33,6 +33,8 @@ pub struct Nearby {
     pub script: Script,
     /// The evidence of the valid runs.
     pub evidence: Evidence,
+    /// The properties that they have checked.
+    pub checks: Checks,
 }
 
 /// Runs a script and then variants of it, up to `count` in all, until one `fails`. The subject [keeps](Scripted::keep)
@@ -89,7 +91,7 @@ pub fn search_near(
     }
     let is_exact_valid = lock().valid > 0;
     if found.is_none() && lock().has_started {
-        found = in_parallel(count - 1, stop, &|index, cancelled| {
+        found = in_parallel(subject.jobs(), count - 1, stop, &|index, cancelled| {
             trial(index + 1, cancelled)
         })
         .map(|it| it.1);
@@ -116,6 +118,7 @@ pub fn search_near(
         run: found.map_or(original, |it| it.1),
         script: shown,
         evidence: seen.evidence.clone(),
+        checks: seen.checks.clone(),
     }
 }
 
@@ -171,6 +174,7 @@ struct Seen {
     /// True if the last run has no verdict, and some of its operations did not succeed.
     lacks_success: bool,
     valid: usize,
+    checks: Checks,
     evidence: Evidence,
     reasons: BTreeSet<(usize, String)>,
     points: BTreeSet<u64>,
@@ -211,6 +215,7 @@ impl Seen {
                 )
             });
             self.evidence.add(&evidence);
+            self.checks.add(run, &evidence);
             self.valid += 1;
         } else {
             self.lacks_success = run.history.operations().any(|it| it.outcome != Outcome::Ok);

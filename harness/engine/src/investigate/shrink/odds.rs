@@ -77,13 +77,18 @@ fn continued(trials: &Trials<'_>, run: &Failing, odds: Odds, stop: &dyn Fn() -> 
     let script = run.script.with(&kept);
     let (runs, failing) = (AtomicU64::new(odds.runs), AtomicU64::new(odds.failing));
 
-    in_parallel(RUNS as usize, stop, &|index, cancelled| {
-        let variation = 1 + odds.runs + index as u64;
-        let (_, run) = trials.run(&script, variation, odds.at_us, cancelled)?;
-        runs.fetch_add(1, Ordering::Relaxed);
-        failing.fetch_add(trials.violates_the_same(&run).into(), Ordering::Relaxed);
-        None
-    });
+    in_parallel(
+        trials.subject.jobs(),
+        RUNS as usize,
+        stop,
+        &|index, cancelled| {
+            let variation = 1 + odds.runs + index as u64;
+            let (_, run) = trials.run(&script, variation, odds.at_us, cancelled)?;
+            runs.fetch_add(1, Ordering::Relaxed);
+            failing.fetch_add(trials.violates_the_same(&run).into(), Ordering::Relaxed);
+            None
+        },
+    );
     Odds {
         runs: runs.into_inner(),
         failing: failing.into_inner(),

@@ -1,4 +1,4 @@
-//! Runs variants of a failing run's script, on all cores.
+//! Runs variants of a failing run's script in parallel.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -127,8 +127,9 @@ impl Trials<'_> {
 /// Runs a numbered trial unless it is cancelled, and returns the run if it fails.
 type Trial<'a> = dyn Fn(usize, &dyn Fn() -> bool) -> Option<(Attempt, Outcomes)> + Sync + 'a;
 
-/// Runs `count` trials on all cores, and returns the lowest one that has a result.
+/// Runs `count` trials, `jobs` at a time, and returns the lowest one that has a result.
 pub(crate) fn in_parallel(
+    jobs: usize,
     count: usize,
     stop: &dyn Fn() -> bool,
     run: &Trial<'_>,
@@ -138,7 +139,7 @@ pub(crate) fn in_parallel(
 
     thread::scope(|scope| {
         let (sender, receiver) = channel();
-        for _ in 0..cores().min(count) {
+        for _ in 0..jobs.min(count) {
             let sender = sender.clone();
             scope.spawn(move || {
                 loop {
@@ -171,8 +172,4 @@ pub(crate) fn in_parallel(
             }
         }
     })
-}
-
-pub(crate) fn cores() -> usize {
-    thread::available_parallelism().map_or(1, usize::from)
 }

@@ -54,6 +54,22 @@ impl Family {
         self.name.split_once(':').map_or(self.name, |it| it.0)
     }
 
+    /// Says why it can hit none of so many nodes, if all its variants need a minority and there is none.
+    pub(crate) fn explain_no_target(&self, nodes: usize) -> Option<String> {
+        const NODES_MIN: usize = 3;
+
+        // `partition:majority` is named after the side that remains.
+        let variant = if self.is_cut() {
+            "majority"
+        } else {
+            "minority"
+        };
+        let needs_minority = matches!(self.variants, [only] if only.name == variant);
+        (needs_minority && nodes < NODES_MIN).then(|| {
+            format!("`{}` hit no node, because a minority of {nodes} is empty: use at least {NODES_MIN} nodes, or another fault", self.name)
+        })
+    }
+
     /// Returns whether it cuts links.
     pub(super) fn is_cut(&self) -> bool {
         self.strikes == ["partition"]

@@ -11,7 +11,9 @@ use super::own_fault::OwnFault;
 use super::released::Stored;
 
 /// What a runtime must be able to do, so that certain faults can be injected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 pub enum Capability {
     /// Change the rate of a node's clock, and make it jump.
     Clock,

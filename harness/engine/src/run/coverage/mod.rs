@@ -67,7 +67,7 @@ pub struct NodeCoverage {
 }
 
 /// A run in which no client of a node succeeded: after the faults or, if nobody asked then, in the whole run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Silence {
     pub(crate) is_final: bool,
     pub(crate) seed: u64,

@@ -10,7 +10,7 @@ use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::maelstrom::{
     Config, Distribution, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology, WorldSetup,
 };
-use tribunal_audit::world::{InVirtualTime, InnerRun, as_search, in_virtual_time};
+use tribunal_audit::world::{InVirtualTime, InnerRun, as_search, in_virtual_time, limit_jobs};
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
@@ -260,6 +260,7 @@ impl Args {
         let (what, options) = (self.described(&plans[0], &clock), self.sweep(&clock)?);
         if clock == Clock::Virtual {
             let mut worlds = worlds.map_or_else(|| self.worlds(serialized, &directory), Ok)?;
+            limit_jobs(&mut worlds, options.jobs);
             if options.seeds.end == u64::MAX {
                 as_search(&mut worlds, Default::default());
             }

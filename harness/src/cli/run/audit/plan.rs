@@ -63,6 +63,13 @@ impl AuditPlan {
         Ok(())
     }
 
+    pub(crate) fn set_jobs(&mut self, jobs: u16) {
+        match self {
+            Self::File(args) => args.jobs = Some(jobs),
+            Self::Maelstrom(args) => args.jobs = Some(jobs),
+        }
+    }
+
     /// Leaves only the workload with this index.
     pub(crate) fn select_workload(&mut self, index: usize) {
         let names = match self {

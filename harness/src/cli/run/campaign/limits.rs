@@ -3,24 +3,25 @@
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
-use tribunal_engine::conclude::Doubt;
-use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
+use tribunal_checkers::Answer;
+use tribunal_engine::conclude::{Conclusion, Decision, Doubt, decide};
+use tribunal_engine::judge::evidence::{Evidence, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::run::coverage::Topic;
-use tribunal_histories::{SortedMap, SortedSet};
+use tribunal_histories::SortedSet;
+use tribunal_report::json::untested;
 use tribunal_report::summary::reason;
 
-/// The sum of the parts' conclusions.
+/// The conclusions of all settings together. Each was decided with its own `--accept-untested`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Limits {
     /// The effects of all parts.
     pub(super) evidence: Evidence,
-    /// The doubts, with one example of each kind of omission.
+    /// The doubts that prevent a pass, with one example of each kind.
     pub(super) doubts: Vec<Doubt>,
-    /// The topics that some part has accepted.
-    pub(super) accepted: Vec<Topic>,
-    /// For each setting, what all of its parts list as untested, apart from omissions.
-    untested: SortedMap<usize, Vec<String>>,
+    pub(super) tolerated: Vec<Doubt>,
+    /// The other things that some setting has not tested.
+    pub(super) untested: SortedSet<String>,
 }
 
 /// Reads a field of a conclusion. Those of earlier releases lack some.
@@ -28,57 +29,49 @@ pub(super) fn field<T: DeserializeOwned + Default>(conclusion: &Json, name: &str
     T::deserialize(&conclusion[name]).unwrap_or_default()
 }
 
-/// Reads an entry of `omissions`, if it holds for the whole campaign. Another shard may have met an obligation that
-/// this one has no count for, but none makes up for a check that was skipped.
-fn doubt_of(omission: &Json) -> Option<Doubt> {
-    match Unmet::deserialize(&omission["unmet"]) {
-        Ok(unmet) => matches!(unmet.cause, Cause::Skipped { .. }).then_some(Doubt::Unmet(unmet)),
-        Err(_) => Omission::deserialize(omission).ok().map(Doubt::Omitted),
-    }
-}
-
 impl Limits {
-    pub(super) fn add(&mut self, cell: usize, conclusion: &Json) {
+    pub(super) fn add_decision(&mut self, decision: Decision) {
+        for (all, mut new) in [
+            (&mut self.doubts, decision.doubts),
+            (&mut self.tolerated, decision.tolerated),
+        ] {
+            new.retain(|doubt| {
+                !all.iter()
+                    .any(|known| known == doubt || known.is_like(doubt))
+            });
+            all.append(&mut new);
+        }
+    }
+
+    /// Adds the conclusion on all seeds of a setting.
+    pub(super) fn add(&mut self, conclusion: Conclusion) {
+        self.evidence.add(&conclusion.totals.evidence);
+        self.untested
+            .extend(conclusion.untested.iter().map(untested));
+        self.add_decision(conclusion.decision);
+    }
+
+    /// Adds the `verdict.json` of a part without counts: an exploration, or a shard of an earlier release.
+    pub(super) fn add_stored(&mut self, conclusion: &Json) {
         self.evidence.add(&Evidence {
+            effects: field(conclusion, "effects"),
             events: field(conclusion, "protocol_events"),
             error_lines: field(conclusion, "error_lines"),
             ..Evidence::default()
         });
-        for (effect, count) in field::<SortedMap<Effect, u64>>(conclusion, "effects") {
-            self.evidence.count(effect, count);
+
+        let omissions: Vec<Json> = field(conclusion, "omissions");
+        let omissions = omissions.iter().flat_map(Omission::deserialize);
+        let mut doubts = Vec::from_iter(omissions.map(Doubt::Omitted));
+        let mut others: Vec<String> = field(conclusion, "untested");
+        others.retain(|text| doubts.iter().all(|it| reason(it) != *text));
+        self.untested.extend(others);
+
+        let accepted: Vec<Topic> = field(conclusion, "accepted");
+        for &topic in &accepted {
+            let unmet = Unmet::new(Obligation::Shards { topic }, Cause::NoEvidence);
+            doubts.push(Doubt::Unmet(unmet));
         }
-
-        let mut untested: Vec<String> = field(conclusion, "untested");
-        let omissions = field::<Vec<Json>>(conclusion, "omissions");
-        for doubt in omissions.iter().filter_map(doubt_of) {
-            let is_known = self.doubts.iter().any(|known| known.is_like(&doubt));
-            untested.retain(|text| *text != reason(&doubt));
-            if !is_known {
-                self.doubts.push(doubt);
-            }
-        }
-
-        for topic in field::<Vec<Topic>>(conclusion, "accepted") {
-            if !self.accepted.contains(&topic) {
-                self.accepted.push(topic);
-                let unmet = Unmet::new(Obligation::Shards { topic }, Cause::NoEvidence);
-                self.doubts.push(Doubt::Unmet(unmet));
-            }
-        }
-
-        let common = self
-            .untested
-            .entry(cell)
-            .or_insert_with(|| untested.clone());
-        common.retain(|text| untested.contains(text));
-    }
-
-    /// Lists what no shard of some setting has tested.
-    pub(super) fn untested(&self) -> SortedSet<&str> {
-        self.untested
-            .values()
-            .flatten()
-            .map(String::as_str)
-            .collect()
+        self.add_decision(decide(Answer::Valid, doubts, &accepted));
     }
 }

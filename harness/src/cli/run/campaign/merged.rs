@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Decision, Doubt, decide};
+use tribunal_engine::driver::Subtotal;
 use tribunal_engine::investigate::regression::Standing;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::search::sweep::Run;
@@ -24,7 +25,6 @@ use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, FindingResult, PartResult};
-use crate::cli::run::explore;
 use crate::cli::{Exit, Failure};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
@@ -52,6 +52,8 @@ pub(super) struct Merged {
     /// The reasons why parts have no answer.
     unknown: SortedSet<String>,
     is_nondeterministic: bool,
+    #[serde(skip)]
+    has_unknown_setting: bool,
     /// For each setting, what its runs have shown. Each item has the first shard that showed it.
     shown: SortedMap<usize, SortedMap<String, usize>>,
     shards: usize,
@@ -61,6 +63,9 @@ pub(super) struct Merged {
     /// For each divided search, the sum of its shards.
     #[serde(skip)]
     searches: SortedMap<usize, ShardSummary>,
+    /// For each setting with seeds, the counts of its parts.
+    #[serde(skip)]
+    subtotals: SortedMap<usize, Vec<Subtotal>>,
     #[serde(skip)]
     limits: Limits,
     /// The runs that were different when they were repeated.
@@ -130,12 +135,19 @@ impl Merged {
         };
 
         let mut builds = Vec::new();
-        let subjects = Vec::from_iter(plan.cells.iter().map(|it| it.subject_digest()));
+        let mut subjects = Vec::from_iter(plan.cells.iter().map(|it| it.subject_digest()));
         for shard in 0..plan.shards {
             let Some(result) = shard::read(plan, directory, shard)? else {
                 merged.missing.insert(shard);
                 continue;
             };
+
+            // Without the subject file, the shards must at least agree with each other.
+            for part in &result.parts {
+                if let Some(subject @ None) = subjects.get_mut(part.cell) {
+                    *subject = part.subject;
+                }
+            }
             if result.parts.iter().any(|part| part.is_outdated(&subjects)) {
                 merged.missing.insert(shard);
                 let why =
@@ -151,6 +163,7 @@ impl Merged {
         }
 
         merged.check_builds(&builds)?;
+        merged.conclude_sweeps(plan);
         if merged.missing.is_empty() {
             merged.check_searches(plan)?;
             if merged.shown.is_empty() {
@@ -162,12 +175,40 @@ impl Merged {
         Ok(merged)
     }
 
+    /// Draws one conclusion for each setting with seeds.
+    fn conclude_sweeps(&mut self, plan: &ShardPlan) {
+        for (cell, mut parts) in std::mem::take(&mut self.subtotals) {
+            if !plan
+                .cells
+                .get(cell)
+                .is_some_and(|it| it.has_flag("--corpus"))
+            {
+                parts.iter_mut().for_each(Subtotal::forget_search);
+            }
+
+            let mut conclusion = Subtotal::conclude(parts);
+            let doubts = &mut conclusion.decision.doubts;
+            doubts.retain(|doubt| match doubt {
+                // A missing shard may still meet it.
+                Doubt::Unmet(_) => self.missing.is_empty(),
+                Doubt::Nondeterministic(_) => !self.is_nondeterministic,
+                _ => true,
+            });
+            if conclusion.answer() == Answer::Unknown {
+                let doubts = &conclusion.decision.doubts;
+                self.unknown.extend(doubts.first().map(reason));
+                self.has_unknown_setting = true;
+            }
+            self.limits.add(conclusion);
+        }
+    }
+
     /// Notes the shards that another executable has run.
     fn check_builds(&mut self, builds: &[(usize, Option<Digest>)]) -> Result<(), Failure> {
         if builds.iter().all(|(_, build)| build.is_none()) {
             if !builds.is_empty() {
                 self.limits
-                    .doubts
+                    .tolerated
                     .push(Doubt::Omitted(Omission::BuildNotRecorded));
             }
             return Ok(());
@@ -192,7 +233,7 @@ impl Merged {
             let Some(all) = self.searches.get(&number) else {
                 continue;
             };
-            let args = explore::Args::parse(&cell.arguments[1..])?;
+            let args = cell.search()?;
             let cut = gap(all.has_judged, &all.silent);
             let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(&cut, why_cut(&cut))));
             doubts.extend(
@@ -201,10 +242,9 @@ impl Merged {
                     .and_then(|tested| args.unexercised(tested)),
             );
 
-            let decision = decide(Answer::Valid, doubts.clone(), &args.accept_untested);
+            let decision = decide(Answer::Valid, doubts, &args.accept_untested);
             self.unknown.extend(decision.doubts.iter().map(reason));
-            self.limits.accepted.extend(decision.accepted());
-            self.limits.doubts.extend(doubts);
+            self.limits.add_decision(decision);
         }
         Ok(())
     }
@@ -248,12 +288,20 @@ impl Merged {
             self.differing
                 .extend(field::<Vec<Run>>(totals, "differing"));
         }
-        if answer == Answer::Unknown {
-            let why = part.conclusion["reasons"][0].as_str();
-            self.unknown
-                .insert(why.unwrap_or(headline.trim()).to_owned());
+
+        // Probes and faults have static names, so the value from which they are read must never be freed.
+        let stored = part.subtotal.map(|it| &*Box::leak(Box::new(it)));
+        if let Some(Ok(subtotal)) = stored.map(Subtotal::deserialize) {
+            self.subtotals.entry(part.cell).or_default().push(subtotal);
+        } else {
+            if answer == Answer::Unknown {
+                let why = part.conclusion["reasons"][0].as_str();
+                self.unknown
+                    .insert(why.unwrap_or(headline.trim()).to_owned());
+            }
+            self.limits.add_stored(&part.conclusion);
         }
-        self.limits.add(part.cell, &part.conclusion);
+
         for standing in field::<Vec<Standing>>(&part.conclusion, "regressions") {
             self.add_standing(standing);
         }
@@ -338,30 +386,31 @@ impl Merged {
     }
 
     fn decision(&self) -> Decision {
-        let found = if self.failures.is_empty() {
-            Answer::Valid
-        } else {
+        let found = if !self.failures.is_empty() {
             Answer::Invalid
+        } else if self.has_unknown_setting {
+            Answer::Unknown
+        } else {
+            Answer::Valid
         };
         let mut doubts = Vec::new();
         if self.is_nondeterministic {
             doubts.push(Doubt::Nondeterministic(self.differing.clone()));
         }
-        if found == Answer::Valid && !self.missing.is_empty() {
+        if found != Answer::Invalid && !self.missing.is_empty() {
             doubts.push(Doubt::Incomplete(self.headline()));
         }
 
-        // A part without a verdict stays a doubt, even if another part accepts the same topic.
         let typed = &self.limits.doubts;
-        let accepted = &self.limits.accepted;
-        let listed = decide(found, typed.clone(), accepted).doubts;
-        let unknown = self
-            .unknown
-            .iter()
-            .filter(|why| listed.iter().all(|doubt| reason(doubt) != **why));
+        let is_new = |why: &&String| typed.iter().all(|doubt| reason(doubt) != **why);
+        let unknown = self.unknown.iter().filter(is_new);
         doubts.extend(unknown.cloned().map(Doubt::Incomplete));
         doubts.extend_from_slice(typed);
-        decide(found, doubts, accepted)
+
+        // What one setting accepts does not excuse another.
+        let mut decision = decide(found, doubts, &[]);
+        decision.tolerated.extend_from_slice(&self.limits.tolerated);
+        decision
     }
 
     pub(super) fn exit(&self) -> Exit {
@@ -377,7 +426,7 @@ impl Merged {
             json["protocol_events"] = json!(coverage);
         }
         if let Some(untested) = json["untested"].as_array_mut() {
-            untested.extend(self.limits.untested().into_iter().map(Json::from));
+            untested.extend(self.limits.untested.iter().cloned().map(Json::from));
         }
         json
     }
@@ -407,7 +456,7 @@ impl Merged {
         report.add_standings(&self.regressions);
         self.list_failures(directory, &mut report);
 
-        let untested = Vec::from_iter(self.limits.untested());
+        let untested = Vec::from_iter(self.limits.untested.iter().map(String::as_str));
         if !untested.is_empty() {
             report.add_fact("untested", untested.join(", "));
         }

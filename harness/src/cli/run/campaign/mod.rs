@@ -171,14 +171,14 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     };
     match &args.command {
         CampaignCommand::Plan(args) => {
-            let plan = ShardPlan::new(&args.command, &args.grid, args.shards as usize)?;
+            let plan = ShardPlan::new(&args.command, &args.grid, args.shards as usize, resolved)?;
             begin(&plan, &args.directory)
         }
         CampaignCommand::RunShard {
             directory,
             shard,
             peers,
-        } => run_shard(directory, *shard, peers),
+        } => run_shard(directory, *shard, peers, resolved),
         CampaignCommand::Run {
             directory,
             shards,
@@ -188,7 +188,15 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             let (plan, Merged { mut missing, .. }) = read(directory)?;
             missing.retain(|shard| shards.as_ref().is_none_or(|only| only.contains(shard)));
             let is_whole = shards.is_none() && !missing.is_empty();
-            let all_ran = run_shards(&plan, directory, missing, is_whole, *jobs, report.quiet)?;
+            let all_ran = run_shards(
+                &plan,
+                directory,
+                missing,
+                is_whole,
+                *jobs,
+                report.quiet,
+                resolved,
+            )?;
 
             let merged = Merged::read(&plan, directory)?;
             let exit = unless_interrupted(if all_ran {
@@ -231,7 +239,12 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 }
 
-fn run_shard(directory: &Path, shard: usize, peers: &[String]) -> anyhow::Result<Exit> {
+fn run_shard(
+    directory: &Path,
+    shard: usize,
+    peers: &[String],
+    resolved: &Resolved,
+) -> anyhow::Result<Exit> {
     let plan = ShardPlan::read(directory)?;
     let why = if shard >= plan.shards {
         format!(
@@ -246,7 +259,7 @@ fn run_shard(directory: &Path, shard: usize, peers: &[String]) -> anyhow::Result
             plan.shards
         )
     } else {
-        return shard::run(&plan, directory, shard, peers).map(|()| Exit::Valid);
+        return shard::run(&plan, directory, shard, peers, resolved).map(|()| Exit::Valid);
     };
     Err(Failure::usage(why).into())
 }
@@ -320,6 +333,7 @@ fn run_shards(
     is_whole: bool,
     jobs: u16,
     quiet: bool,
+    resolved: &Resolved,
 ) -> anyhow::Result<bool> {
     interrupt::listen()?;
     let jobs = usize::from(jobs);
@@ -332,7 +346,12 @@ fn run_shards(
         (Vec::from_iter(shards), Vec::new())
     };
 
-    let run = |number: &usize| (*number, shard::run(plan, directory, *number, &peers));
+    let run = |number: &usize| {
+        (
+            *number,
+            shard::run(plan, directory, *number, &peers, resolved),
+        )
+    };
     let ended = in_parallel(jobs, &shards, run, |(number, ended)| match ended {
         Ok(()) if quiet => {}
         Ok(()) => note(&format!("finished shard {number} of {}", plan.shards)),

@@ -5,13 +5,15 @@ use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tribunal_engine::util::command::program;
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 
+use crate::cli::plan::pinned::{PROFILE_FLAGS, Pinned};
 use crate::cli::plan::seeds::seeds;
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::explore;
-use crate::cli::{Failure, Resolved, parse_audit};
+use crate::cli::{CliCommand, Failure, Resolved, parse};
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;
@@ -48,17 +50,58 @@ pub(super) struct SeedlessCommand {
     /// True for an exhaustive search of which every shard makes a part.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_divided: bool,
+    /// The planner's defaults. Plans of earlier releases have none, and use those of each machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) defaults: Option<Pinned>,
 }
 
 impl SeedlessCommand {
-    /// Returns the plan of an audit. Each machine parses the command, because the profile and the variables are its own.
-    pub(super) fn audit(&self) -> Option<anyhow::Result<(AuditPlan, Resolved)>> {
-        (self.arguments.first()? == "audit").then(|| parse_audit(&self.arguments))
+    fn parse(&self) -> anyhow::Result<(CliCommand, Resolved)> {
+        let words = self.arguments.iter().map(Into::into);
+        let words = [program().into()].into_iter().chain(words).collect();
+        let (cli, resolved) = parse(words, self.defaults.as_ref())?;
+        Ok((cli.command, resolved))
+    }
+
+    /// Replaces the profile and the variables by their values. The `planner` may have named that profile.
+    fn pin_defaults(&mut self, planner: &Resolved) -> anyhow::Result<()> {
+        for name in PROFILE_FLAGS {
+            let flag = format!("--{name}");
+            if let Some(given) = planner.flags.get(name)
+                && !self.has_flag(&flag)
+            {
+                self.arguments = self.with(&[flag, given.value.clone()]);
+            }
+        }
+
+        self.defaults = Some(Pinned::of(&self.parse()?.1));
+        for name in PROFILE_FLAGS {
+            take_flag(&mut self.arguments, name);
+        }
+        Ok(())
+    }
+
+    /// Returns the plan of an audit.
+    pub(super) fn audit(&self) -> anyhow::Result<Option<(AuditPlan, Resolved)>> {
+        Ok(match self.parse()? {
+            (CliCommand::Audit(args), resolved) => Some((args.plan, resolved)),
+            _ => None,
+        })
+    }
+
+    /// Returns the flags of an exploration.
+    pub(super) fn search(&self) -> Result<explore::Args, Failure> {
+        match self.parse().map_err(Failure::usage)?.0 {
+            CliCommand::Explore(args) => Ok(args),
+            _ => Err(Failure::usage(
+                "only `explore` can be divided by its states",
+            )),
+        }
     }
 
     /// Returns a digest of the subject file of an audit, if this machine has that file.
     pub(super) fn subject_digest(&self) -> Option<Digest> {
-        let (AuditPlan::File(args), _) = self.audit()?.ok()? else {
+        let (AuditPlan::File(args), _) = self.audit().ok()?? else {
             return None;
         };
         Some(Digest::default().then(&fs::read(args.file).ok()?))
@@ -78,47 +121,52 @@ impl SeedlessCommand {
     }
 }
 
+/// Removes `--name VALUE` and `--name=VALUE` from a command, and returns the last value. The words of an audited program stay.
+fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
+    let flag = format!("--{name}");
+    let is_flag = |word: &String| word.split('=').next() == Some(&flag);
+
+    let mut value = None;
+    while let Some(index) = words.iter().take_while(|it| *it != "--").position(is_flag) {
+        value = match words.remove(index).split_once('=') {
+            Some((_, value)) => Some(value.to_owned()),
+            None => (index < words.len()).then(|| words.remove(index)),
+        };
+    }
+    value
+}
+
 impl ShardPlan {
     /// Creates a plan for a command with every combination of these values.
     pub(super) fn new(
         command: &[String],
         grid: &[Dimension],
         shards: usize,
-    ) -> Result<Self, Failure> {
+        planner: &Resolved,
+    ) -> anyhow::Result<Self> {
         let is_known = |name: &&String| ["simulate", "audit", "explore"].contains(&name.as_str());
         let Some(kind) = command.first().filter(is_known) else {
             let why = "the command after `--` must be `simulate`, `audit` or `explore`";
-            return Err(Failure::usage(why));
+            return Err(Failure::usage(why).into());
         };
 
-        // Removes `--seeds 0..9` or `--seeds=0..9` from the command, because each shard gets its own seeds.
-        let (mut arguments, mut found) = (Vec::new(), None);
-        let mut words = command.iter();
-        while let Some(word) = words.next() {
-            let given = match word.strip_prefix("--seeds") {
-                Some("") => words.next().map(String::as_str),
-                Some(rest) => rest.strip_prefix('='),
-                None => {
-                    arguments.push(word.clone());
-                    continue;
-                }
-            };
-            found = given.map(seeds).transpose().map_err(Failure::usage)?;
-        }
-
-        let seeds = match found {
+        // Each shard gets its own seeds.
+        let mut arguments = command.to_vec();
+        let given = take_flag(&mut arguments, "seeds").map(|it| seeds(&it));
+        let seeds = match given.transpose().map_err(Failure::usage)? {
             Some(seeds) if seeds.end < u64::MAX => Some(seeds),
             None if kind == "explore" => None,
             _ => {
                 let why =
                     "add `--seeds A..B` to the command; the range is divided among the shards";
-                return Err(Failure::usage(why));
+                return Err(Failure::usage(why).into());
             }
         };
         let mut cells = vec![SeedlessCommand {
             arguments,
             seeds,
             is_divided: false,
+            defaults: None,
         }];
         for (flag, values) in grid {
             let with_values = |cell: SeedlessCommand| {
@@ -131,11 +179,14 @@ impl ShardPlan {
             cells = cells.into_iter().flat_map(with_values).collect();
         }
 
+        for cell in &mut cells {
+            cell.pin_defaults(planner)?;
+        }
+
         // Dividing a search has a cost, so whole searches are dealt out if there are enough.
         if kind == "explore" && cells.len() < shards {
             for cell in &mut cells {
-                let args = explore::Args::parse(&cell.arguments[1..]);
-                cell.is_divided = args.is_ok_and(|args| args.can_be_divided());
+                cell.is_divided = cell.search()?.can_be_divided();
             }
         }
         Ok(Self::of(cells, shards))
@@ -242,14 +293,16 @@ impl ShardPlan {
 mod tests {
     use super::*;
 
-    fn words(text: &str) -> Vec<String> {
-        text.split_whitespace().map(str::to_owned).collect()
+    fn planned(command: &str, grid: &[Dimension], shards: usize) -> anyhow::Result<ShardPlan> {
+        let words = Vec::from_iter(command.split(' ').map(str::to_owned));
+        let (_, planner) = crate::cli::parse_words(["list"])?;
+        ShardPlan::new(&words, grid, shards, &planner)
     }
 
     #[test]
     fn shards_have_every_seed_once() {
         let grid = [dimension("nodes=3,5").unwrap()];
-        let plan = ShardPlan::new(&words("simulate raft --seeds 5..105"), &grid, 7).unwrap();
+        let plan = planned("simulate raft --seeds 5..105", &grid, 7).unwrap();
         assert_eq!(plan.cells[1].arguments.join(" "), "simulate raft --nodes 5");
         for cell in 0..2 {
             let parts = (0..7).flat_map(|shard| plan.parts(shard));
@@ -265,7 +318,7 @@ mod tests {
 
     #[test]
     fn only_a_single_exhaustive_search_is_divided() {
-        let parts = |command: &str| ShardPlan::new(&words(command), &[], 2).unwrap().parts(1);
+        let parts = |command: &str| planned(command, &[], 2).unwrap().parts(1);
         for command in ["explore raft --terms 2", "explore paxos --search 3-ballots"] {
             assert_eq!(parts(command), [(0, None)], "{command}");
         }
@@ -281,10 +334,10 @@ mod tests {
     #[test]
     fn settings_without_seeds_are_dealt_out() {
         let grid = [dimension("nodes=2,3,4").unwrap()];
-        let plan = ShardPlan::new(&words("explore raft"), &grid, 2).unwrap();
+        let plan = planned("explore raft", &grid, 2).unwrap();
         assert_eq!(plan.parts(0), [(0, None), (2, None)]);
         assert_eq!(plan.parts(1), [(1, None)]);
-        let wrong = |text: &str| ShardPlan::new(&words(text), &[], 2).unwrap_err().message;
+        let wrong = |text: &str| planned(text, &[], 2).unwrap_err().to_string();
         assert!(wrong("simulate raft").contains("--seeds A..B"));
         assert!(wrong("check a.jsonl").contains("`simulate`, `audit` or `explore`"));
     }

@@ -140,7 +140,8 @@ mod tests {
 
     fn plan(shards: usize) -> ShardPlan {
         let command = ["simulate", "raft", "--seeds", "0..9"].map(str::to_owned);
-        ShardPlan::new(&command, &[], shards).unwrap()
+        let (_, planner) = crate::cli::parse_words(["list"]).unwrap();
+        ShardPlan::new(&command, &[], shards, &planner).unwrap()
     }
 
     #[test]

@@ -16,12 +16,13 @@ use tribunal_histories::Digest;
 use tribunal_report::directory::{refuse_newer, write_whole};
 
 use super::plan::{SeedlessCommand, ShardPlan};
-use crate::cli::Failure;
 use crate::cli::files::corpus;
 use crate::cli::files::keepable::Keepable;
+use crate::cli::plan::pinned::remove_variables;
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::explore::SHARD_FILE;
-use crate::cli::run::job::Job;
+use crate::cli::run::job::{Job, RUN_JOB};
+use crate::cli::{Failure, Resolved, command};
 
 /// The format version of the file of a shard.
 const VERSION: u32 = 1;
@@ -45,7 +46,7 @@ pub(super) struct PartResult {
     pub(super) seeds: Option<Range<u64>>,
     /// The digest of its subject file. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    subject: Option<Digest>,
+    pub(super) subject: Option<Digest>,
     pub(super) exit: i32,
     /// What the command printed.
     pub(super) text: String,
@@ -58,6 +59,9 @@ pub(super) struct PartResult {
     /// Its share of a divided search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) share: Option<ShardSummary>,
+    /// The counts of a sweep, as a `Subtotal`. Another build may be unable to read them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) subtotal: Option<Json>,
 }
 
 impl PartResult {
@@ -157,6 +161,7 @@ pub(super) fn run(
     directory: &Path,
     shard: usize,
     peers: &[String],
+    resolved: &Resolved,
 ) -> anyhow::Result<()> {
     // Only an earlier result of this shard may be replaced.
     read(plan, directory, shard)?;
@@ -170,16 +175,37 @@ pub(super) fn run(
     }
     let work = tempfile::tempdir_in(&work).map_err(Failure::cannot("write to", &work))?;
 
-    let parts = plan.parts(shard).into_iter();
-    let parts: anyhow::Result<Vec<_>> = parts
-        .map(|part| run_part(plan, shard, peers, part, directory, work.path()))
-        .collect();
+    let mut parts = Vec::new();
+    for (number, seeds) in plan.parts(shard) {
+        let mut cell = plan.cells[number].clone();
+        if let Some(defaults) = &mut cell.defaults {
+            defaults.add_machine(resolved)?;
+        }
+        let flags = if !peers.is_empty() {
+            let checkpoints = directory.join("checkpoints").join(number.to_string());
+            worker_flags(&cell, shard, peers, &checkpoints)
+        } else if cell.is_divided {
+            vec![format!("--shard={shard}/{}", plan.shards)]
+        } else {
+            Vec::new()
+        };
+
+        let part = Part {
+            cell,
+            number,
+            seeds,
+            directory,
+            work: work.path(),
+        };
+        parts.extend(part.run(flags)?);
+    }
+
     let result = ShardResult {
         version: Version,
         plan: plan.digest(),
         shard,
         build: Some(build),
-        parts: parts?,
+        parts,
     };
 
     let draft = work.path().join("result.json");
@@ -188,85 +214,128 @@ pub(super) fn run(
     Ok(())
 }
 
-fn run_part(
-    plan: &ShardPlan,
-    shard: usize,
-    peers: &[String],
-    (number, seeds): (usize, Option<Range<u64>>),
-    directory: &Path,
-    work: &Path,
-) -> anyhow::Result<PartResult> {
-    let cell = &plan.cells[number];
-    let out = work.join(number.to_string());
-    let learned = work.join(format!("{number}.json"));
-    let name = cell.arguments.join(" ");
-    let arguments = if let Some(audit) = cell.audit() {
-        let (audit, resolved) =
-            audit.map_err(|error| Failure::unavailable(format!("`tribunal {name}`: {error}")))?;
-        let audit = with_corpus(audit, &corpus_file(directory, number), &learned)?;
-        let mut job = Job::of_plan(audit, &resolved)?;
-        job.seeds.set_range(seeds.clone().unwrap_or_default());
-        job.answer.report.out.clone_from(&out);
-        job.arguments()?.to_vec()
-    } else {
-        let mut flags = vec!["--out-dir".to_owned(), out.display().to_string()];
-        if let Some(Range { start, end }) = &seeds {
-            flags.extend(["--seeds".to_owned(), format!("{start}..{end}")]);
-        }
-        if !peers.is_empty() {
-            flags.extend(worker_flags(
-                cell,
-                shard,
-                peers,
-                &directory.join("checkpoints").join(number.to_string()),
-            ));
-        } else if cell.is_divided {
-            flags.extend(["--shard".to_owned(), format!("{shard}/{}", plan.shards)]);
-        }
-        cell.with(&flags)
-    };
+/// The files in the work folder of a part: its runs, its defaults, its counts, and what its search has learned.
+const OUT: &str = "out";
+const DEFAULTS: &str = "defaults.toml";
+const SUBTOTAL: &str = "subtotal.json";
+const LEARNED: &str = "corpus.json";
 
-    let subject = cell.subject_digest();
-    let ended = Command::new(std::env::current_exe()?)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()?;
-    let exit = ended.status.code().unwrap_or(-1);
+/// A shard's share of one setting.
+struct Part<'a> {
+    cell: SeedlessCommand,
+    number: usize,
+    seeds: Option<Range<u64>>,
+    /// The directory of the plan.
+    directory: &'a Path,
+    work: &'a Path,
+}
 
-    // Exit codes from 64 on are errors, not verdicts.
-    if !(0..64).contains(&exit) {
-        let why = String::from_utf8_lossy(&ended.stderr);
-        let why = why.lines().last().unwrap_or_default();
-        let why = format!("`tribunal {name}` exited with {exit}: {why}");
-        return Err(Failure::unavailable(why).into());
+impl Part<'_> {
+    /// Runs its command. An exploration gets these further `flags`.
+    fn run(&self, mut flags: Vec<String>) -> anyhow::Result<Vec<PartResult>> {
+        let audit = self.cell.audit().map_err(|error| {
+            Failure::unavailable(format!(
+                "`tribunal {}`: {error}",
+                self.cell.arguments.join(" ")
+            ))
+        })?;
+        if let Some((audit, resolved)) = audit {
+            return self.run_audit(&audit, &resolved);
+        }
+
+        let work = tempfile::tempdir_in(self.work)?;
+        let work = work.path();
+        flags.push(format!("--out-dir={}", work.join(OUT).display()));
+        if let Some(Range { start, end }) = &self.seeds {
+            flags.push(format!("--seeds={start}..{end}"));
+            flags.push(format!("--subtotal={}", work.join(SUBTOTAL).display()));
+        }
+        Ok(vec![self.execute(&self.cell.with(&flags), work)?])
     }
 
-    let (conclusion, findings) = read_verdict(&out.join("latest"))?;
-    let share = cell.is_divided.then(|| out.join("latest").join(SHARD_FILE));
-    // A worker whose search was broken off leaves no result, so that its job is repeated.
-    if share.as_ref().is_some_and(|file| !file.exists()) {
-        let why = conclusion["reasons"][0]
-            .as_str()
-            .unwrap_or("the search has not ended");
-        return Err(
-            Failure::unavailable(format!("{why}; start all workers again to resume")).into(),
-        );
+    /// Runs an audit. A search gives each seed to only one workload, so each workload gets its own search, and its share of
+    /// the limits.
+    fn run_audit(&self, audit: &AuditPlan, resolved: &Resolved) -> anyhow::Result<Vec<PartResult>> {
+        let searches = match audit {
+            AuditPlan::File(args) if args.corpus.is_none() => args.workload.len().max(1),
+            _ => 1,
+        };
+
+        let search = |index| {
+            let work = tempfile::tempdir_in(self.work)?;
+            let work = work.path();
+            let earlier = corpus_file(self.directory, self.number);
+            let audit = with_corpus(audit.clone(), &earlier, &work.join(LEARNED))?;
+
+            let mut job = Job::of_plan(audit, resolved)?;
+            job.workload = (searches > 1).then_some(index);
+            job.seeds.set_range(self.seeds.clone().unwrap_or_default());
+            job.seeds.budget = job.seeds.budget.map(|it| it / searches as u32);
+            job.seeds.runs = job.seeds.runs.map(|it| it.div_ceil(searches as u64));
+            job.answer.report.out = work.join(OUT);
+            job.answer.subtotal = Some(work.join(SUBTOTAL));
+            self.execute(&job.arguments()?, work)
+        };
+        (0..searches).map(search).collect()
     }
 
-    Ok(PartResult {
-        share: share.as_deref().map(parse_file).transpose()?,
-        cell: number,
-        seeds,
-        subject,
-        exit,
-        text: String::from_utf8_lossy(&ended.stdout).into_owned(),
-        conclusion,
-        findings,
-        corpus: learned
-            .exists()
-            .then(|| corpus::read(&learned))
-            .transpose()?,
-    })
+    /// Runs this program, and reads the results that it has left in `work`.
+    fn execute(&self, arguments: &[String], work: &Path) -> anyhow::Result<PartResult> {
+        let cell = &self.cell;
+        let [out, learned, subtotal] = [OUT, LEARNED, SUBTOTAL].map(|it| work.join(it));
+        let mut process = Command::new(std::env::current_exe()?);
+        if let Some(defaults) = &cell.defaults {
+            remove_variables(&mut process, &command());
+            // A job has all its flags already.
+            if arguments[0] != RUN_JOB {
+                defaults.pass_to(&mut process, &work.join(DEFAULTS))?;
+            }
+        }
+
+        let subject = cell.subject_digest();
+        let ended = process.args(arguments).stdin(Stdio::null()).output()?;
+        let exit = ended.status.code().unwrap_or(-1);
+
+        // Exit codes from 64 on are errors, not verdicts.
+        if !(0..64).contains(&exit) {
+            let why = String::from_utf8_lossy(&ended.stderr);
+            let why = why.lines().last().unwrap_or_default();
+            let name = cell.arguments.join(" ");
+            let why = format!("`tribunal {name}` exited with {exit}: {why}");
+            return Err(Failure::unavailable(why).into());
+        }
+
+        let (conclusion, findings) = read_verdict(&out.join("latest"))?;
+        let share = cell.is_divided.then(|| out.join("latest").join(SHARD_FILE));
+        // A worker whose search was broken off leaves no result, so that its job is repeated.
+        if share.as_ref().is_some_and(|file| !file.exists()) {
+            let why = conclusion["reasons"][0]
+                .as_str()
+                .unwrap_or("the search has not ended");
+            return Err(
+                Failure::unavailable(format!("{why}; start all workers again to resume")).into(),
+            );
+        }
+
+        Ok(PartResult {
+            share: share.as_deref().map(parse_file).transpose()?,
+            subtotal: subtotal
+                .exists()
+                .then(|| parse_file(&subtotal))
+                .transpose()?,
+            cell: self.number,
+            seeds: self.seeds.clone(),
+            subject,
+            exit,
+            text: String::from_utf8_lossy(&ended.stdout).into_owned(),
+            conclusion,
+            findings,
+            corpus: learned
+                .exists()
+                .then(|| corpus::read(&learned))
+                .transpose()?,
+        })
+    }
 }
 
 /// Returns the flags that make a search one of these workers, which resumes from its checkpoint.

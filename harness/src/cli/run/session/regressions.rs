@@ -8,6 +8,7 @@ use tribunal_engine::driver::{Kept, KeptRun};
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::investigate::regression::{Regression, file};
+use tribunal_engine::run::assertions::Assertions;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::quoted;
 use tribunal_histories::History;
@@ -169,9 +170,11 @@ impl Regressions {
         command: &CommandLine,
         finding: &Finding,
         subject: &dyn Subject,
+        assertions: &Assertions,
         folder: &Path,
     ) {
         let mut entry = self.kept.entry_for(finding, subject, &interrupted);
+        entry.must_reach = self.kept.must_reach(&entry.symptom, assertions);
         // Only its test can run the audit of a Rust test.
         if tribunal_audit::embedded::host().is_none() {
             let words = command.words_for_entry();

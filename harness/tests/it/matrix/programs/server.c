@@ -56,7 +56,7 @@ static void fail_assertion_if(const char *mistake) {
     int file = open(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), O_WRONLY | O_CREAT | O_APPEND, 0600);
     dprintf(file,
             "{\"antithesis_assert\": {\"assert_type\": \"always\", \"hit\": true, \"condition\": false, "
-            "\"message\": \"avoids the mistake %s\"}}\n",
+            "\"must_hit\": false, \"message\": \"avoids the mistake %s\"}}\n",
             mistake);
     close(file);
 }

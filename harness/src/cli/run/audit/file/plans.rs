@@ -508,7 +508,8 @@ impl Args {
             let keys = settings.keys_of_virtual_time().into_iter();
             omissions.extend(keys.map(|key| unused(key, "it needs virtual time")));
         }
-        if clock.is_real() && self.corpus.is_some() {
+        // A campaign adds a corpus by itself.
+        if clock.is_real() && self.corpus.is_some() && self.answer.subtotal.is_none() {
             omissions.push(unused("--corpus", "it needs virtual time"));
         }
         omissions
@@ -555,7 +556,7 @@ impl Args {
                 [] if plans[0].repeated.is_some() => {
                     format!("the faults of an earlier run ({})", plans[0].nemesis)
                 }
-                [] => format!("faults {}", plans[0].nemesis),
+                [] => format!("faults {}", plans[0].selected_faults()),
                 rounds => format!(
                     "{} from the file's schedule",
                     counted(rounds.len() as u64, "fault")

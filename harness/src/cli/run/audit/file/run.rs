@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::Value as Json;
-use tribunal_audit::server::{Plan, inside};
-use tribunal_audit::world::{FirstRun, InnerRun, as_search, in_virtual_time};
+use tribunal_audit::server::{IMPLICIT_PROPERTIES, Plan, inside};
+use tribunal_audit::world::{FirstRun, InnerRun, as_search, in_virtual_time, limit_jobs};
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
 use tribunal_engine::search::guide::Corpus;
@@ -90,6 +90,9 @@ impl Args {
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
         let plans = self.plans(&audit, &clock, Path::new(""))?;
         regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock, resolved));
+        for plan in &plans {
+            plan.name_model_in(&mut regressions.kept.entries);
+        }
         let directory = first.as_ref().map(|first| first.directory.clone());
         if self.self_test {
             // The first run has only chosen the kind of time.
@@ -107,6 +110,7 @@ impl Args {
         let mut options = self.sweep(&audit, &corpus, &clock)?;
         if clock == Clock::Virtual {
             let mut worlds = in_virtual_time(serialized, plans, &folder, self.world_limit(&audit));
+            limit_jobs(&mut worlds, options.jobs);
             if let Some(FirstWorld { run, .. }) = first {
                 session.add_time(run.took);
                 if self.is_search(&clock) && !self.seeds.names_seeds() {
@@ -165,6 +169,7 @@ impl Args {
             database_flags: flags.into_iter().map(with_value).collect(),
             workloads: plan.settings.workload_names(),
             layout,
+            implicit_properties: IMPLICIT_PROPERTIES,
             has_nodes_flag: self.nodes.is_some(),
             lacks_virtual_time: clock.fallback().is_some() && !self.pcap,
         }

@@ -1,0 +1,42 @@
+//! Stores a family of faults for a process that only counts them.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Capability, Family, Variant, added};
+
+/// A [`Family`] without the code that plans its rounds.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FamilyOutline {
+    name: &'static str,
+    needs: Vec<Capability>,
+    strikes: Vec<&'static str>,
+    variants: Vec<&'static str>,
+}
+
+impl FamilyOutline {
+    pub(crate) fn of(family: &Family) -> Self {
+        Self {
+            name: family.name,
+            needs: family.needs.to_vec(),
+            strikes: family.strikes.to_vec(),
+            variants: family.variants.iter().map(|it| it.name).collect(),
+        }
+    }
+
+    /// Lists the families that a subject file has added to this process.
+    pub(crate) fn of_added() -> Vec<Self> {
+        added::added().map(Self::of).collect()
+    }
+
+    /// Returns a family with the same names, whose rounds are empty.
+    pub(crate) fn into_family(self) -> &'static Family {
+        let variant = |name| Variant::new(name, "", |_| Vec::new());
+        Box::leak(Box::new(Family {
+            name: self.name,
+            about: "",
+            needs: self.needs.leak(),
+            strikes: self.strikes.leak(),
+            variants: Vec::from_iter(self.variants.into_iter().map(variant)).leak(),
+        }))
+    }
+}
