@@ -16,6 +16,9 @@ const DESTINATION_FILE: &str = "regression-path.txt";
 /// The file in the folder of a kept failure's run with its entry, once the faults that it needs are known.
 pub(crate) const REFINED_FILE: &str = "regression-refined.txt";
 
+/// The subfolder of a replay's failure with the entry of the run that was replayed.
+pub(crate) const REPLAYED: &str = "replayed";
+
 /// A failure that can be kept: its entry, and the file to which that belongs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Keepable {

@@ -1,20 +1,22 @@
 //! `tribunal keep`: adds a failure to a regression file.
 
+mod replayed;
 mod trial;
 
 use std::path::{Path, PathBuf};
 
+use serde_json::json;
 use tribunal_engine::investigate::regression::{Regression, State, file};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
 
-use crate::cli::Resolved;
 use crate::cli::files::keepable::Keepable;
 use crate::cli::files::recording::{REGRESSION_FILE, subfolders};
 use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
+use crate::cli::{MessageFormat, Resolved};
 
 const HELP: Help = Help {
     examples: &[
@@ -48,6 +50,11 @@ pub(crate) struct Args {
     /// The directory that holds the run folders
     #[arg(long, value_name = "DIR", default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
     out_dir: PathBuf,
+
+    /// Print text, or a line of JSON for each failure
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
+    #[arg(env = "TRIBUNAL_MESSAGE_FORMAT")]
+    message_format: MessageFormat,
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
@@ -60,6 +67,9 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let folders = subfolders(&place.join("failures"))
         .into_iter()
         .chain([place.clone()]);
+    for folder in folders.clone() {
+        replayed::add_entry(&folder, resolved)?;
+    }
     let failures: Vec<_> = folders
         .filter_map(|it| Some((Keepable::read(&it)?, it)))
         .collect();
@@ -128,12 +138,24 @@ impl Args {
         } else {
             "kept"
         };
-        print(&format!(
-            "{already}{verb} {} in {} ({})",
-            entry.id,
-            path.display(),
-            violation_label(&entry.symptom.to_string())
-        ));
+        print(&match self.message_format {
+            MessageFormat::Json => json!({
+                "event": "kept",
+                "id": entry.id,
+                "symptom": entry.symptom.to_string(),
+                "file": path.to_string_lossy(),
+                "accepted": self.accept,
+                "changed": has_changed,
+                "trial": trial.as_ref().ok().map(|it| &it.standing.state),
+            })
+            .to_string(),
+            MessageFormat::Human => format!(
+                "{already}{verb} {} in {} ({})",
+                entry.id,
+                path.display(),
+                violation_label(&entry.symptom.to_string())
+            ),
+        });
         if finds_needs && refined.is_none() {
             note(breadth(entry));
         }

@@ -10,14 +10,15 @@ use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::counted;
-use tribunal_report::directory::kept;
+use tribunal_report::directory::{kept, link_latest};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report};
 
 use super::nearby::Rerun;
 use super::{Args, Comparison, of_verdict};
-use crate::cli::files::recording::{REGRESSION_FILE, WORLD_FILE, before_shrinking};
+use crate::cli::files::keepable::{Keepable, REPLAYED};
+use crate::cli::files::recording::{REGRESSION_FILE, WORLD_FILE, before_shrinking, subfolders};
 use crate::cli::report::publish::Publisher;
 use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted, unless_interrupted};
 
@@ -27,13 +28,14 @@ const CHANGES_SHOWN: usize = 5;
 /// The name of the reports on audits that were repeated.
 const AUDIT: &str = "replay-audit";
 
-/// Returns the report on the run of a world, and stores its failure. `folder` has the world's recipe.
+/// Returns the report on the run of a world, and stores its failure. `folder` has the world's recipe, and `source`
+/// is the run that was replayed.
 fn of_world<'a>(
     publisher: &mut Publisher<'_>,
     judged: &'a JudgedRun,
     accepted: &[Topic],
     timeline: Option<&'a Timeline>,
-    folder: &Path,
+    (source, folder): (&Path, &Path),
 ) -> Report<'a> {
     let (name, outcomes) = (AUDIT.to_owned(), &judged.run.outcomes);
     let mut kept_in = publisher.path().map(Path::to_owned);
@@ -49,6 +51,19 @@ fn of_world<'a>(
             .links
             .push(Fact::new("reproduce", command::of_trace(folder)));
         kept_in = publisher.add_failure(&failure);
+        if let Some(stored) = &kept_in {
+            let entry = Keepable::read(source).or_else(|| Keepable::read(&source.join(REPLAYED)));
+            if let Some(entry) = entry {
+                kept(entry.write(&stored.join(REPLAYED)));
+            }
+            if source != folder {
+                let path = command::quoted(&stored.to_string_lossy());
+                failure.links.push(Fact::new(
+                    "keep",
+                    format!("{} keep {path}", command::program()),
+                ));
+            }
+        }
         publisher.write_failure(&mut failure, Some(&outcomes.history), None);
         Report::of_failure(name, failure)
     } else {
@@ -109,8 +124,17 @@ pub(super) fn replay_changed(
         &variant.judged,
         &args.accept_untested,
         timeline.as_ref(),
-        &variant.folder,
+        (&folder, &variant.folder),
     );
+    // If the latest run has no failure, `keep` and `shrink` should find this one.
+    let latest = args.report.out.join("latest");
+    if let Some(run) = publisher.path()
+        && !report.failures.is_empty()
+        && subfolders(&latest.join("failures")).is_empty()
+    {
+        link_latest(&args.report.out, run);
+    }
+
     report.add_fact("replay", likeness);
     report.add_link("logs", variant.folder.display());
     let quoted = command::quoted(&variant.folder.display().to_string());
@@ -150,7 +174,7 @@ pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyho
         &again.judged,
         &args.accept_untested,
         timeline.as_ref(),
-        &folder,
+        (&folder, &folder),
     );
 
     let calls = counted(again.calls, "system call");
