@@ -1,15 +1,19 @@
 //! Audits pass only what they have tested. Most tests have a broken subject that is easy to miss, and its correct twin.
 
 mod assertions;
+mod commands;
 mod declarations;
 mod disks;
 mod endings;
 mod inputs;
+mod interrupted;
 mod jobs;
 mod kept;
+mod laws;
 mod machine;
 mod mapping;
 mod members;
+mod models;
 mod obligations;
 mod operations;
 mod recovery;
