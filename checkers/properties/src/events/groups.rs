@@ -17,6 +17,7 @@ use tribunal_histories::protocol_events::{NodeNames, ProtocolEvent};
 use super::checker::{EventChecker, EventError};
 use super::context::Origin;
 use super::coverage::EventCoverage;
+use super::replica::{Replica, ReplicaPosition};
 use crate::Monitor;
 
 /// The number of a group, in the order of appearance.
@@ -33,6 +34,7 @@ pub(super) struct Groups {
     ids: BTreeMap<String, GroupId>,
     monitors: Vec<Monitor>,
     members: BTreeSet<(GroupId, NodeId)>,
+    replicas: BTreeMap<GroupId, BTreeMap<NodeId, Replica>>,
     /// The groups that may have quorums to count, with the time of their last event.
     unsettled: BTreeMap<GroupId, u64>,
     /// The first group with a violation.
@@ -68,6 +70,7 @@ impl Groups {
             template,
             ids: BTreeMap::new(),
             members: BTreeSet::new(),
+            replicas: BTreeMap::new(),
             unsettled: BTreeMap::new(),
             violated: None,
             has_error: false,
@@ -160,6 +163,12 @@ impl Groups {
             self.checker(group).lose_events(at.node);
         }
 
+        self.replicas
+            .entry(group)
+            .or_default()
+            .entry(at.node)
+            .or_default()
+            .record(event, at.time);
         let latest = self.unsettled.entry(group).or_default();
         *latest = at.time.max(*latest);
         self.judge(group, |it| it.observe_event(at, event));
@@ -214,6 +223,33 @@ impl Groups {
         }
         leaders.sort_by_key(|(_, groups)| Reverse(*groups));
         leaders.into_iter().map(|(node, _)| node).collect()
+    }
+
+    /// Returns how far the replicas have come, without those that the most advanced one no longer counts as voters.
+    pub(super) fn replicas(&self) -> Vec<ReplicaPosition> {
+        let named = self
+            .ids
+            .iter()
+            .map(|(name, group)| (Some(name.as_str()), *group));
+        let mut all = Vec::new();
+        for (name, group) in named.chain([(None, UNNAMED)]) {
+            let Some(replicas) = self.replicas.get(&group) else {
+                continue;
+            };
+            let positions = Vec::from_iter(
+                replicas
+                    .iter()
+                    .filter_map(|(node, it)| it.position(name, *node)),
+            );
+            let newest = positions.iter().max_by_key(|it| (it.is_applied, it.entry));
+            let voters = newest.and_then(|it| replicas[&it.node].voters);
+            all.extend(
+                positions
+                    .into_iter()
+                    .filter(|it| voters.is_none_or(|voters| voters.contains(it.node))),
+            );
+        }
+        all
     }
 
     /// Returns the monitor of the group that decides the verdict, with the coverage of all groups.

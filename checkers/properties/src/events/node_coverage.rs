@@ -13,7 +13,7 @@ pub const ENTRY_EVENTS: &[&str] = &["append", "accept", "apply", "deliver"];
 const STATE_EVENTS: &[&str] = &["commit", "learn", "role", "term", "promise", "epoch"];
 
 /// A follower may end a run this many entries behind the leader, or a quarter of the log if that is more.
-const LAG_MAX: u64 = 12;
+pub const LAG_MAX: u64 = 12;
 
 /// A set of entry and state events, with one bit for each.
 #[derive(Clone, Copy, Debug, Default)]

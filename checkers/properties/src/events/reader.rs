@@ -16,6 +16,7 @@ use super::context::Origin;
 use super::coverage::SkippedCheck;
 use super::family::{Action, action_of};
 use super::groups::{GroupId, Groups, Memberships, UNNAMED};
+use super::replica::ReplicaPosition;
 use super::sequence::{Pending, Sequence};
 use crate::Monitor;
 
@@ -125,6 +126,15 @@ impl EventReader {
     /// newest entry.
     pub fn leaders(&self) -> Vec<NodeId> {
         self.groups.leaders()
+    }
+
+    /// Returns how far each replica has come. After a violation or an error, that is not known.
+    pub fn replicas(&self) -> Vec<ReplicaPosition> {
+        if self.has_failed() {
+            Vec::new()
+        } else {
+            self.groups.replicas()
+        }
     }
 
     /// Returns the abstract states of the cluster, each with the time at which it was first reached.
