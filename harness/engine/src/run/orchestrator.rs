@@ -18,7 +18,7 @@ use crate::run::coverage::{Coverage, CoverageWatch};
 /// Decides what clients do and which faults happen in a run.
 #[derive(Clone)]
 pub struct Orchestrator {
-    interpreter: Interpreter,
+    pub(crate) interpreter: Interpreter,
     /// The generator of the final operations, until these begin.
     final_generator: Option<Box<dyn Generator>>,
     pub nemesis: Nemesis,

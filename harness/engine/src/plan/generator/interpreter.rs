@@ -133,6 +133,10 @@ impl Interpreter {
         self.context.threads.len()
     }
 
+    pub(crate) fn context(&self) -> &Context {
+        &self.context
+    }
+
     /// Returns the call in flight on a thread.
     pub(crate) fn call_of(&self, thread: usize) -> Option<&Call> {
         self.context.in_flight[thread].as_ref().map(|it| &it.call)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::generator::{Generator, Invocation};
+use crate::plan::generator::{Context, Generator, Invocation};
 use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress, released};
 use crate::plan::workload;
 use crate::run::coverage::Coverage;
@@ -54,13 +54,20 @@ pub struct Driven {
     pub healed_after: Option<usize>,
 }
 
-struct AuditDriver<'a> {
-    subject: &'a mut dyn SystemUnderTest,
+/// The clients and the nemesis of a run that can go on after its final operations.
+#[doc(hidden)]
+pub struct Driver {
     orchestrator: Orchestrator,
     timeout_us: u64,
     /// For each thread, the time at which its client gives up.
     deadlines_us: BTreeMap<usize, u64>,
     healed_after: Option<usize>,
+    end: End,
+}
+
+struct AuditDriver<'a> {
+    subject: &'a mut dyn SystemUnderTest,
+    state: &'a mut Driver,
     stop: &'a dyn Fn() -> bool,
 }
 
@@ -70,31 +77,83 @@ pub fn drive(
     options: Options,
     stop: &dyn Fn() -> bool,
 ) -> Driven {
-    let _span = log::enter_run(options.seed);
-    let declarations = subject.declarations();
-    let mut driver = AuditDriver {
-        subject,
-        orchestrator: Orchestrator::new(
-            options.generator,
-            options.final_generator,
-            options.concurrency,
-            options.seed,
-            options.nemesis,
-        )
-        .with_declarations(declarations),
-        timeout_us: options.timeout_us,
-        deadlines_us: BTreeMap::new(),
-        healed_after: None,
-        stop,
-    };
+    Driver::start(subject, options, stop).outcome(subject)
+}
 
-    let end = driver.run().unwrap_or_else(End::CannotInject);
-    let covered = driver.orchestrator.coverage();
-    Driven {
-        end,
-        // For example, a cut does not count if no message crossed it.
-        faults: covered.without(&driver.subject.idle_faults()),
-        healed_after: driver.healed_after,
+impl Driver {
+    /// Drives a subject like [`drive`].
+    pub fn start(
+        subject: &mut dyn SystemUnderTest,
+        options: Options,
+        stop: &dyn Fn() -> bool,
+    ) -> Self {
+        let _span = log::enter_run(options.seed);
+        let Options {
+            generator,
+            final_generator,
+            concurrency,
+            seed,
+            nemesis,
+            timeout_us,
+        } = options;
+        let orchestrator =
+            Orchestrator::new(generator, final_generator, concurrency, seed, nemesis);
+        let mut driver = Self {
+            orchestrator: orchestrator.with_declarations(subject.declarations()),
+            timeout_us,
+            deadlines_us: BTreeMap::new(),
+            healed_after: None,
+            end: End::Complete,
+        };
+
+        driver.run(subject, stop);
+        driver
+    }
+
+    /// Makes further operations with the same clients, unless the run has ended early.
+    pub fn resume(
+        &mut self,
+        subject: &mut dyn SystemUnderTest,
+        operations: Box<dyn Generator>,
+        stop: &dyn Fn() -> bool,
+    ) {
+        if self.end == End::Complete {
+            self.orchestrator.interpreter.switch_to(operations);
+            self.run(subject, stop);
+        }
+    }
+
+    fn run(&mut self, subject: &mut dyn SystemUnderTest, stop: &dyn Fn() -> bool) {
+        self.end = AuditDriver {
+            subject,
+            state: self,
+            stop,
+        }
+        .run()
+        .unwrap_or_else(End::CannotInject);
+    }
+
+    /// Ends the run early.
+    pub fn stop(&mut self) {
+        self.end = End::Stopped;
+    }
+
+    pub fn end(&self) -> &End {
+        &self.end
+    }
+
+    /// Returns what a generator would know if it were asked now.
+    pub fn context(&self) -> Context {
+        self.orchestrator.interpreter.context().clone()
+    }
+
+    pub fn outcome(&self, subject: &dyn SystemUnderTest) -> Driven {
+        Driven {
+            end: self.end.clone(),
+            // For example, a cut does not count if no message crossed it.
+            faults: self.orchestrator.coverage().without(&subject.idle_faults()),
+            healed_after: self.healed_after,
+        }
     }
 }
 
@@ -113,10 +172,11 @@ impl AuditDriver<'_> {
             let Ask::Later(operation_us) = self.invoke_due()? else {
                 return Ok(End::Complete);
             };
-            self.orchestrator.follow(self.subject.members());
-            self.subject.poll_triggers(&mut self.orchestrator.nemesis);
+            self.state.orchestrator.follow(self.subject.members());
+            self.subject
+                .poll_triggers(&mut self.state.orchestrator.nemesis);
             let fault_us = self.inject_due()?;
-            let deadline_us = self.deadlines_us.values().copied().min();
+            let deadline_us = self.state.deadlines_us.values().copied().min();
             let wake_us = [operation_us, fault_us, deadline_us].into_iter().flatten();
             for completion in self.subject.advance(wake_us.min()) {
                 self.complete(&completion);
@@ -127,9 +187,11 @@ impl AuditDriver<'_> {
     /// Ends the operations whose clients have waited too long.
     fn give_up(&mut self) {
         let now_us = self.subject.now_us();
-        for (thread, at_us) in self.deadlines_us.clone() {
+        for (thread, at_us) in self.state.deadlines_us.clone() {
             if !self.subject.has_begun(thread) {
-                self.deadlines_us.insert(thread, now_us + self.timeout_us);
+                self.state
+                    .deadlines_us
+                    .insert(thread, now_us + self.state.timeout_us);
             } else if at_us <= now_us {
                 let completion = self.subject.give_up(thread);
                 self.complete(&completion);
@@ -139,9 +201,10 @@ impl AuditDriver<'_> {
 
     fn complete(&mut self, completion: &Completion) {
         let (now_us, thread) = (self.subject.now_us(), completion.thread);
-        self.deadlines_us.remove(&thread);
+        self.state.deadlines_us.remove(&thread);
         let (beside, kind) = (self.subject.beside(thread), completion.kind);
-        self.orchestrator
+        self.state
+            .orchestrator
             .complete(now_us, thread, beside, kind, &completion.value);
     }
 }
@@ -150,7 +213,7 @@ impl Orchestrated for AuditDriver<'_> {
     type Error = CannotInject;
 
     fn orchestrator(&mut self) -> &mut Orchestrator {
-        &mut self.orchestrator
+        &mut self.state.orchestrator
     }
 
     fn now_us(&self) -> u64 {
@@ -158,8 +221,10 @@ impl Orchestrated for AuditDriver<'_> {
     }
 
     fn invoke(&mut self, invocation: Invocation) {
-        let deadline_us = self.subject.now_us() + self.timeout_us;
-        self.deadlines_us.insert(invocation.thread, deadline_us);
+        let deadline_us = self.subject.now_us() + self.state.timeout_us;
+        self.state
+            .deadlines_us
+            .insert(invocation.thread, deadline_us);
         self.subject.call(&invocation);
     }
 
@@ -201,7 +266,7 @@ impl Orchestrated for AuditDriver<'_> {
         let now_us = self.subject.now_us();
         self.subject.ledger().set_healed(now_us);
         let events = self.subject.ledger().events();
-        self.healed_after = Some(events.len());
-        self.orchestrator.read_only(workload::written(events));
+        self.state.healed_after = Some(events.len());
+        self.state.orchestrator.read_only(workload::written(events));
     }
 }
