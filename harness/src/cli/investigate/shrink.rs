@@ -12,7 +12,8 @@ use tribunal_engine::investigate::regression::file;
 use tribunal_engine::util::command::{self};
 use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::log;
-use tribunal_engine::util::quantity::{self, counted, grouped};
+use tribunal_engine::util::machine::memory_or_auto;
+use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::Trace;
 use tribunal_report::folder::write_trace;
 use tribunal_report::progress::note;
@@ -84,9 +85,9 @@ pub(crate) struct Args {
     #[arg(long, alias = "states", value_name = "N", default_value = "1000000", help_heading = LIMITS)]
     max_states: usize,
 
-    /// Stop searching when the process uses this much memory
-    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "4GiB")]
-    #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
+    /// Stop searching when the process uses this much memory. `auto` is 4GiB, but at most 75% of a container's limit
+    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "auto")]
+    #[arg(value_parser = memory_or_auto::<4>, help_heading = LIMITS)]
     max_memory: usize,
 
     #[command(flatten)]
