@@ -35,7 +35,7 @@ measure() {
 "${cargo_test[@]}" --no-run
 for edit in "${edits[@]}"; do
     case $edit in
-    audit) measure audit harness/audit/src/server/recovery.rs a_search_names_what_it_has_not_tried ;;
+    audit) measure audit harness/audit/src/server/hang.rs a_search_names_what_it_has_not_tried ;;
     engine) measure engine harness/engine/src/conclude/doubt.rs a_run_that_is_stopped_is_unknown ;;
     raft) measure raft protocols/src/raft/election.rs a_run_that_is_stopped_is_unknown ;;
     *) echo "unknown edit '$edit'" >&2 && exit 64 ;;

@@ -107,7 +107,11 @@ pub fn limits(decision: &Decision) -> Value {
 fn omissions(decision: &Decision) -> Vec<Value> {
     let all = decision.doubts.iter().chain(&decision.tolerated);
     let omissions = all.filter_map(|doubt| match doubt {
-        Doubt::Omitted(omission) => Some(json!(omission)),
+        Doubt::Omitted(omission) => {
+            let mut json = json!(omission);
+            json["scope"] = json!(omission.scope());
+            Some(json)
+        }
         Doubt::Unmet(unmet) => Some(as_omission(unmet)),
         _ => None,
     });

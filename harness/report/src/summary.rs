@@ -3,7 +3,6 @@
 mod doubts;
 mod effects;
 pub mod events;
-mod omissions;
 mod regressions;
 mod search;
 mod statistics;

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
-use tribunal_checkers::properties::events::{EventChecker, EventReader};
+use tribunal_checkers::properties::events::{EventChecker, EventReader, ReplicaPosition};
 use tribunal_engine::judge::INSTRUMENTATION;
 use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::has_event;
@@ -77,6 +77,10 @@ impl EventTail {
     /// Returns the nodes that say that they lead, in the order of [`EventReader::leaders`].
     pub(crate) fn leaders(&self) -> Vec<NodeId> {
         self.reader.leaders()
+    }
+
+    pub(crate) fn replicas(&self) -> Vec<ReplicaPosition> {
+        self.reader.replicas()
     }
 
     pub(crate) fn polled_at(&self) -> u64 {

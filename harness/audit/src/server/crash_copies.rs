@@ -23,7 +23,7 @@ use crate::platform::disk::DiskOrder;
 const COPIES_MAX: usize = 3;
 
 /// The most bytes that a run copies, including the copies that it drops later.
-const BYTES_MAX: usize = 32 << 20;
+pub(super) const BYTES_MAX: usize = 32 << 20;
 
 /// The files of a node after a crash.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

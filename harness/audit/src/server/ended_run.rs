@@ -16,8 +16,9 @@ use super::ablation::EvidenceSource;
 use super::assertions::Received;
 use super::crash::EarlierCrash;
 use super::crash_copies::CrashCopies;
-use super::hang::Hang;
+use super::hang::{EarlierHang, Stalls};
 use super::logs::lines::LogLengths;
+use super::plan::Plan;
 use super::plugins::checker::Wait;
 use super::violations::{Phase, Violation, Violations};
 use crate::config::topology::Addresses;
@@ -45,6 +46,9 @@ pub struct EndedRun {
     pub(super) events: Vec<EventRecord>,
     /// The number of events before everything was healed. `None` if that never happened.
     pub(super) healed_after: Option<usize>,
+    /// The number of events between that and the final operations.
+    #[serde(default)]
+    pub(super) probe_events: usize,
     pub(super) took_us: u64,
     /// Whether the run was completed, or why not.
     pub(super) ending: Verdict,
@@ -62,11 +66,14 @@ pub struct EndedRun {
     pub(super) unused: NodeSet,
     #[serde(default, skip_serializing, rename = "crashed")]
     pub(super) earlier_crash: Option<EarlierCrash>,
-    pub(super) hang: Option<Hang>,
+    #[serde(default, skip_serializing, rename = "hang")]
+    pub(super) earlier_hang: Option<EarlierHang>,
+    #[serde(default)]
+    pub(super) stalls: Stalls,
     /// The completed waits for checkers that must hold eventually, by their names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) waits: BTreeMap<String, Wait>,
-    /// The time for which the output was watched after the faults, if that reached its `eventually_ms`.
+    /// The time for which the output was watched after the faults, if that was long enough to miss a line.
     #[serde(default)]
     pub(super) output_waited_us: Option<u64>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
@@ -89,13 +96,16 @@ pub struct EndedRun {
 
 impl EndedRun {
     /// Fills in the violations and counts if an earlier release has made the run.
-    pub(super) fn convert_earlier_format(&mut self, nodes: usize) {
+    pub(super) fn convert_earlier_format(&mut self, plan: &Plan) {
+        if let Some(hang) = self.earlier_hang.take() {
+            self.stalls = hang.convert(&plan.settings);
+        }
         if !self.ends.is_empty() {
             return;
         }
 
         // It watched the same sources, but did not count them.
-        self.ends.resize_with(nodes, || NodeEnds {
+        self.ends.resize_with(plan.nodes, || NodeEnds {
             examined: 1,
             graceful_stops: 0,
             upgrades: 0,
@@ -119,7 +129,10 @@ impl EndedRun {
     /// Removes what a source has reported.
     pub(super) fn discard(&mut self, source: EvidenceSource) {
         match source {
-            EvidenceSource::DiskWrites => self.evidence.counts.remove(&Obligation::DiskWrites),
+            EvidenceSource::DiskWrites => self
+                .evidence
+                .counts
+                .retain(|it| *it != Obligation::DiskWrites),
             EvidenceSource::Events => self.printed = Default::default(),
             EvidenceSource::Assertions => self.received = Default::default(),
             EvidenceSource::ExitStatuses => self.ends.clear(),

@@ -1,4 +1,4 @@
-//! The verdict on a cluster that has not [recovered](super::recovery), with the place where each thread waits.
+//! The verdicts on the parts that have not [recovered](super::recovery), with their last lines and waiting threads.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,11 +9,18 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::{LIVENESS, with_signature};
 use tribunal_engine::util::quantity::counted;
-use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::has_event;
+use tribunal_histories::{NodeId, NodeSet};
+use tribunal_report::timeline::log_line::gist;
 use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 
+use super::logs::lines::Line;
+use super::logs::reports::template;
+use super::plan::Plan;
+use super::recovery::{Blame, Part, Stall, Work};
 use crate::config::settings::Settings;
 use crate::ending::invalid;
+use crate::output::{shown, without_colours};
 use crate::platform::hosts::node_on;
 
 /// The file with all threads, in the folder of the run.
@@ -23,92 +30,268 @@ const THREADS: &str = "threads.log";
 const PLACES_MAX: usize = 8;
 const FUNCTIONS_MAX: usize = 3;
 
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Hang {
-    /// The nodes whose clients get no answer.
-    pub(super) nodes: Vec<NodeId>,
-    /// True if that is all nodes with clients.
-    pub(super) is_total: bool,
-    /// The kind of operation that does not succeed, if that was found by the probes.
-    #[serde(default)]
-    pub(super) operation: Option<String>,
-    /// The last error. `None` if the final operations only timed out.
-    #[serde(default)]
-    pub(super) error: Option<String>,
+/// The number of repeated lines that a verdict quotes, and the count from which a line is repeated.
+const LINES_MAX: usize = 3;
+const REPETITIONS_MIN: u64 = 3;
+
+/// The parts of a run that have not recovered. Each is a failure of its own.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Stalls {
+    pub(super) stalls: Vec<Stall>,
+    /// False if a slow machine or a self-test may have caused them.
+    pub(super) are_provable: bool,
+    /// True if a wait was cut short, because the run had failed already.
+    pub(super) is_abandoned: bool,
+    pub(super) client_nodes: NodeSet,
     /// The services that have exited successfully and stayed down, although they are not jobs.
-    #[serde(default)]
     pub(super) exited: Vec<NodeId>,
     /// The threads of every node.
     pub(super) threads: Vec<Vec<ThreadState>>,
     /// The largest jump of a clock in the run.
     pub(super) clock_jump: Duration,
-    /// The other kinds of operations that are stuck. Each is a failure of its own.
-    #[serde(default)]
-    pub(super) others: Vec<Self>,
 }
 
-impl Hang {
-    /// Returns the verdict, and writes the list of threads to the run's folder.
-    pub(super) fn judge(&self, settings: &Settings, folder: &Path) -> Verdict {
-        let waited = Duration::from_micros(settings.recovery_limit_us());
-        let who = if self.is_total {
-            "the cluster".to_owned()
-        } else {
-            Vec::from_iter(self.nodes.iter().map(|node| settings.label(*node))).join(" and ")
-        };
-        let failure = match (&self.operation, &self.error) {
-            (Some(operation), _) => format!("completed no `{operation}`"),
-            (None, Some(_)) => "failed every final read".to_owned(),
-            (None, None) => "answered nothing".to_owned(),
-        };
-        let error = self
-            .error
-            .as_ref()
-            .map_or(String::new(), |error| format!(" ({error})"));
-        let what = format!(
-            "{who} {failure} for {} s after all faults had ended{error}",
-            waited.as_secs()
-        );
+/// The same, as the releases up to `c8dffa00` report it to the judge of a replay.
+#[derive(Debug, Deserialize)]
+pub(super) struct EarlierHang {
+    nodes: Vec<NodeId>,
+    is_total: bool,
+    operation: Option<String>,
+    error: Option<String>,
+    #[serde(default)]
+    exited: Vec<NodeId>,
+    threads: Vec<Vec<ThreadState>>,
+    clock_jump: Duration,
+    #[serde(default)]
+    others: Vec<Self>,
+}
 
-        // Two clocks may have jumped in opposite directions.
-        if 2 * self.clock_jump > waited {
-            let why = format!(
-                "{what}, perhaps because it waits for a clock that jumped; lower faults.jump_max_ms, or raise faults.recovery_ms"
-            );
-            return Verdict::unknown(
-                LIVENESS,
-                why,
-                vec!["whether the system recovers".to_owned()],
-            );
+impl EarlierHang {
+    pub(super) fn convert(self, settings: &Settings) -> Stalls {
+        let stall = |hang: &Self| {
+            let part = hang
+                .operation
+                .clone()
+                .map_or(Part::FinalReads, Part::Operation);
+            let nodes = hang
+                .nodes
+                .iter()
+                .copied()
+                .filter(|_| !hang.is_total)
+                .collect();
+            let work = Work {
+                detail: hang.error.clone(),
+                ..Work::new(part, nodes, Blame::Certain)
+            };
+            Stall {
+                work,
+                since_us: u64::MAX,
+                limit_us: Some(settings.recovery_limit_us()),
+            }
+        };
+        Stalls {
+            stalls: [&self].into_iter().chain(&self.others).map(stall).collect(),
+            are_provable: true,
+            is_abandoned: false,
+            client_nodes: self.nodes.into_iter().collect(),
+            exited: self.exited,
+            threads: self.threads,
+            clock_jump: self.clock_jump,
+        }
+    }
+}
+
+fn unknown(why: String) -> Verdict {
+    Verdict::unknown(
+        LIVENESS,
+        why,
+        vec!["whether the system recovers".to_owned()],
+    )
+}
+
+/// Says which part has stalled, and for how long.
+fn headline(stall: &Stall, settings: &Settings) -> String {
+    let Work {
+        part,
+        nodes,
+        detail,
+        ..
+    } = &stall.work;
+    let who = if nodes.is_empty() || *part == Part::MemberChange {
+        "the cluster".to_owned()
+    } else {
+        Vec::from_iter(nodes.iter().map(|node| settings.label(node))).join(" and ")
+    };
+    let failure = match (part, detail) {
+        (Part::FinalReads, None) => "answered nothing".to_owned(),
+        _ => part.failure(),
+    };
+
+    let duration = stall
+        .limit_us
+        .map_or(String::new(), |it| format!(" for {} s", it / 1_000_000));
+    let faults = if matches!(part, Part::Quorum(_)) {
+        "all other faults"
+    } else {
+        "all faults"
+    };
+    let detail = detail
+        .as_ref()
+        .map_or(String::new(), |it| format!(" ({it})"));
+    format!("{who} {failure}{duration} after {faults} had ended{detail}")
+}
+
+/// Returns what to check if a stall may be harmless.
+fn advice(part: &Part, plan: &Plan) -> &'static str {
+    match part {
+        Part::Operation(_) | Part::Key(_) if plan.has_own_workload() => {
+            "if this is expected, declare the operation `refusable`, or raise faults.recovery_ms"
+        }
+        Part::Replica(_) => {
+            "if it is only slow, raise faults.recovery_ms; every replica must print and flush its events"
+        }
+        Part::MemberChange | Part::MemberList => {
+            "see membership.log, and raise faults.recovery_ms if changes take longer"
+        }
+        _ => "if this is expected, raise faults.recovery_ms or set faults.needs_operator",
+    }
+}
+
+/// Quotes the lines that these nodes have printed most often since a moment.
+fn repeated_lines(
+    lines: &[Line],
+    nodes: NodeSet,
+    since_us: u64,
+    settings: &Settings,
+) -> Vec<String> {
+    let mut counts: BTreeMap<_, (u64, String)> = BTreeMap::new();
+    for line in lines
+        .iter()
+        .filter(|it| nodes.contains(it.node) && it.at_us >= since_us && !has_event(&it.text))
+    {
+        let text = shown(&gist(&without_colours(&line.text)));
+        let (count, last) = counts.entry((line.node, template(&text))).or_default();
+        (*count, *last) = (*count + 1, text);
+    }
+
+    let mut counts = Vec::from_iter(
+        counts
+            .into_iter()
+            .filter(|it| it.1.0 >= REPETITIONS_MIN && !it.1.1.is_empty()),
+    );
+    counts.sort_by_key(|it| std::cmp::Reverse(it.1.0));
+    let quote = |((node, _), (count, text))| {
+        format!(
+            "{} kept printing ({}): {text}",
+            settings.label(node),
+            counted(count, "time")
+        )
+    };
+    counts.into_iter().take(LINES_MAX).map(quote).collect()
+}
+
+impl Stalls {
+    /// Returns whether the final reads are missing, or came too early to show a loss.
+    pub(super) fn lack_final_reads(&self) -> bool {
+        let is_missing = |part: &Part| {
+            matches!(
+                part,
+                Part::FinalReads | Part::FinalOperation(_) | Part::Elements
+            )
+        };
+        self.is_abandoned || self.stalls.iter().any(|it| is_missing(&it.work.part))
+    }
+
+    /// Returns whether clients get no service somewhere.
+    pub(super) fn affect_clients(&self) -> bool {
+        self.stalls
+            .iter()
+            .any(|it| matches!(it.work.part, Part::FinalReads | Part::Operation(_)))
+    }
+
+    /// Returns the verdicts, and writes the list of threads to the run's folder.
+    pub(super) fn judge(&self, plan: &Plan, folder: &Path, lines: &[Line]) -> Vec<Verdict> {
+        let verdicts = self
+            .stalls
+            .iter()
+            .map(|it| self.verdict(it, plan, folder, lines));
+        let abandoned = "the run did not wait for its recovery, because it had already failed";
+        verdicts
+            .chain(self.is_abandoned.then(|| unknown(abandoned.to_owned())))
+            .collect()
+    }
+
+    fn verdict(&self, stall: &Stall, plan: &Plan, folder: &Path, lines: &[Line]) -> Verdict {
+        let (work, settings) = (&stall.work, &*plan.settings);
+        let (what, advice) = (headline(stall, settings), advice(&work.part, plan));
+        match stall.limit_us {
+            None if stall.is_unfinished() => {
+                return unknown(format!(
+                    "{what}, but was still making progress; lower --rate, or raise faults.recovery_ms"
+                ));
+            }
+            None => {
+                return unknown(format!(
+                    "{what}, and could not be tried for longer; if the workload is your own, list more operations"
+                ));
+            }
+            // Two clocks may have jumped in opposite directions.
+            Some(limit_us) if 2 * self.clock_jump > Duration::from_micros(limit_us) => {
+                return unknown(format!(
+                    "{what}, perhaps because it waits for a clock that jumped; lower faults.jump_max_ms, or raise faults.recovery_ms"
+                ));
+            }
+            _ if work.blame != Blame::Certain || !self.are_provable => {
+                return unknown(format!("{what}; {advice}"));
+            }
+            _ => {}
         }
 
+        let nodes = if work.nodes.is_empty() {
+            self.client_nodes
+        } else {
+            work.nodes
+        };
         let mut sentences = vec![what];
+        sentences.extend(
+            work.worked_us
+                .map(|it| format!("Its last progress was at {:.3} s.", it as f64 / 1e6)),
+        );
         for name in self.exited.iter().map(|node| settings.label(*node)) {
             sentences.push(format!("{name} exited with code 0, and was not restarted."));
         }
-        sentences.extend(self.places(settings).take(PLACES_MAX));
+
+        // A part that keeps printing is in a loop, and its threads say little.
+        let repeated = repeated_lines(lines, nodes, stall.since_us, settings);
+        let may_be_blocked =
+            repeated.is_empty() && work.part != Part::MemberChange || self.affect_clients();
+        sentences.extend(repeated);
+        sentences.extend(self.places(nodes, settings).take(if may_be_blocked {
+            PLACES_MAX
+        } else {
+            0
+        }));
         if fs::write(folder.join(THREADS), self.listing(settings)).is_ok() {
             sentences.push(format!(
                 "All threads are in {THREADS}, beside the nodes' logs."
             ));
         }
-        sentences.push(
-            "If this is expected, set faults.recovery_ms or faults.needs_operator.".to_owned(),
-        );
-        let verdict = invalid(LIVENESS, self.nodes.clone(), sentences);
-        match &self.operation {
-            Some(operation) => with_signature(verdict, operation),
+        sentences.push(format!("{}{}.", advice[..1].to_uppercase(), &advice[1..]));
+
+        let verdict = invalid(LIVENESS, nodes.iter().collect(), sentences);
+        match work.part.signature() {
+            Some(signature) => with_signature(verdict, &signature),
             None => verdict,
         }
     }
 
     /// Describes the threads of the nodes that hang, those that have waited longest first.
-    fn places(&self, settings: &Settings) -> impl Iterator<Item = String> {
+    fn places(&self, nodes: NodeSet, settings: &Settings) -> impl Iterator<Item = String> {
         let mut groups: BTreeMap<_, (u64, u64)> = BTreeMap::new();
-        for node in &self.nodes {
-            for thread in &self.threads[node.index()] {
+        for node in nodes.iter() {
+            for thread in self.threads.get(node.index()).into_iter().flatten() {
                 let (count, longest_us) = groups
-                    .entry((*node, place(thread, FUNCTIONS_MAX)))
+                    .entry((node, place(thread, FUNCTIONS_MAX)))
                     .or_default();
                 (*count, *longest_us) = (*count + 1, thread.waited_us.max(*longest_us));
             }

@@ -10,6 +10,7 @@
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `crash_copies` | keeps the files of crashed nodes, for dumps from the middle of a run |
 //! | `keyed` | checks at-least-once, at-most-once and mutual exclusion in the nodes' output |
+//! | `recovery`, `hang` | decide whether each part works again after the faults, and report those that do not |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `violations`, `crash` | the record of everything that went wrong in a run |
 //! | `exit_rules` | judges how a process has ended |

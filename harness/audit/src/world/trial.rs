@@ -169,6 +169,6 @@ fn was_complete(verdict: &Verdict) -> bool {
 /// Returns the first node whose clients never succeeded.
 fn silent_node(covered: &Coverage) -> Option<NodeId> {
     let mut nodes = covered.nodes.iter();
-    let silent = nodes.find(|(_, operations)| operations.all.ok == 0);
+    let silent = nodes.find(|(_, operations)| operations.all.ok == 0 && !operations.is_standby);
     silent.map(|(node, _)| *node)
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::conclude::ledger::coverage::rows;
-use crate::judge::obligation::Unmet;
+use crate::judge::obligation::{Need, Unmet};
 use crate::run::coverage::{Coverage, Demands, DescribeNode, Topic};
 
 /// Something that runs did not cover.
@@ -21,7 +21,10 @@ impl Coverage {
         let open = Unmet::among(&rows(self, demands, &[], describe_node));
         let gaps = open.iter().filter_map(|unmet| {
             Some(Gap {
-                topic: unmet.topic()?,
+                topic: unmet
+                    .obligation()
+                    .topic()
+                    .filter(|_| unmet.need == Need::Required)?,
                 text: unmet.to_string(),
             })
         });

@@ -131,6 +131,22 @@ pub fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision
     }
 }
 
+/// Returns the doubt for an omission. No waiver excuses a final operation that fails only sometimes.
+pub(super) fn of_omission(omission: Omission, totals: &Totals) -> Doubt {
+    if let Omission::FinalOperationFailed {
+        function: Some(function),
+        ..
+    } = &omission
+        && totals
+            .coverage
+            .values()
+            .any(|it| it.ended(&[function]).ok > 0)
+    {
+        return Doubt::Incomplete(omission.sentence());
+    }
+    Doubt::Omitted(omission)
+}
+
 /// Lists the runs that have no verdict, or whose verdict cannot be trusted.
 pub(super) fn undecided(totals: &Totals) -> Vec<Doubt> {
     let mut doubts = Vec::new();

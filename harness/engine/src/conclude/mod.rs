@@ -16,7 +16,7 @@ use tribunal_histories::SortedSet;
 pub use doubt::{Decision, Doubt, Pass, decide};
 
 use crate::investigate::regression::Standing;
-use crate::judge::evidence::{Evidence, Omission};
+use crate::judge::evidence::Evidence;
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::judge::{LINEARIZABILITY, violated_by};
 use crate::run::coverage::Topic;
@@ -94,19 +94,19 @@ impl Conclusion {
         doubts.extend(Doubt::among(&rows));
         doubts.extend(doubt::undecided(&totals));
 
-        // A run without a verdict explains whatever else is missing. A violation makes it irrelevant, unless it may be
-        // a second bug.
+        // A run without a verdict explains whatever else is missing. A violation makes it irrelevant.
         let mut of_runs = Vec::new();
         if found == Answer::Valid {
             of_runs = ledger::of_sweep(subjects, &all, &totals);
         }
-        let mut omissions = totals.evidence.omissions.clone();
-        if found == Answer::Invalid {
-            let suspects = omissions.into_iter().filter(Omission::suggests_bug);
-            doubts.extend(suspects.map(Doubt::Omitted));
-        } else {
+        if found != Answer::Invalid {
+            let mut omissions = totals.evidence.omissions.clone();
             omissions.extend(all.iter().flat_map(|it| it.omissions.clone()));
-            doubts.extend(omissions.into_iter().map(Doubt::Omitted));
+            doubts.extend(
+                omissions
+                    .into_iter()
+                    .map(|it| doubt::of_omission(it, &totals)),
+            );
             of_runs.extend(ledger::of_assertions(&totals.evidence));
         }
 

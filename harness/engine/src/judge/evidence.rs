@@ -6,7 +6,6 @@
 
 mod error_lines;
 mod isolation;
-mod omission;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::EventCoverage;
@@ -14,8 +13,8 @@ use tribunal_histories::{SortedMap, SortedSet};
 
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::isolation::IsolationLevels;
-pub use self::omission::{Omission, SkippedCrash};
-use crate::judge::obligation::Counts;
+use crate::judge::obligation::{Counts, Scope};
+pub use crate::judge::obligation::{Omission, SkippedCrash};
 use crate::run::assertions::Assertions;
 
 /// Something that faults have done, or that they could act on.
@@ -78,6 +77,9 @@ pub struct Evidence {
     /// The counts for obligations that the other fields do not cover.
     #[serde(default)]
     pub counts: Counts,
+    /// For each obligation that every run must meet, the number of runs that did not.
+    #[serde(default)]
+    pub missed: Counts,
     /// What was left out.
     pub omissions: SortedSet<Omission>,
     /// The results of the assertions inside the system.
@@ -118,21 +120,27 @@ impl Evidence {
 
     /// Adds the evidence of the run with this seed.
     pub(crate) fn add_run(&mut self, seed: u64, run: &Self) {
-        self.merge(run, Some(seed));
+        self.add(run);
+        for (obligation, _) in run
+            .counts
+            .iter()
+            .filter(|it| it.1 == 0 && it.0.scope() == Scope::EveryRun)
+        {
+            self.missed.add(obligation.clone(), 1);
+        }
         self.assertions.add_run(seed, &run.assertions);
     }
 
     /// Adds the effects, counts and omissions of a run, or of a part of one.
     pub fn add(&mut self, run: &Self) {
-        self.merge(run, None);
-    }
-
-    fn merge(&mut self, run: &Self, seed: Option<u64>) {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
         }
         for (obligation, count) in run.counts.iter() {
             self.counts.add(obligation.clone(), count);
+        }
+        for (obligation, runs) in run.missed.iter() {
+            self.missed.add(obligation.clone(), runs);
         }
         self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {
@@ -148,8 +156,7 @@ impl Evidence {
 
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.
         if !run.omissions.is_empty() {
-            self.omissions
-                .extend(run.omissions.iter().map(|it| it.clone().of_seed(seed)));
+            self.omissions.extend(run.omissions.iter().cloned());
             let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
             examples.dedup_by(|later, first| later.is_like(first));
             self.omissions = examples.into_iter().collect();

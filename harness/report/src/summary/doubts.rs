@@ -6,8 +6,6 @@ use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::SortedSet;
 
-use super::omissions;
-
 /// Describes a doubt. Lines after the first have details.
 pub fn reason(doubt: &Doubt) -> String {
     match doubt {
@@ -32,7 +30,7 @@ pub fn reason(doubt: &Doubt) -> String {
         Doubt::Panicked { message, runs } => with_runs(&format!("panicked: {message}"), runs),
         Doubt::Nondeterministic(runs) => with_runs("two runs of the same seed differ", runs),
         Doubt::Unmet(unmet) => unmet.to_string(),
-        Doubt::Omitted(omission) => omissions::describe(omission),
+        Doubt::Omitted(omission) => omission.sentence(),
         Doubt::Incomplete(why) => why.clone(),
     }
 }
@@ -57,4 +55,31 @@ fn with_runs(text: &str, runs: &SortedSet<Run>) -> String {
     };
     let (first, rest) = text.split_at(text.find('\n').unwrap_or(text.len()));
     format!("{first} ({runs}){rest}")
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_checkers::Answer;
+    use tribunal_engine::conclude::decide;
+    use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
+
+    use super::*;
+    use crate::Report;
+
+    #[test]
+    fn a_report_shows_only_what_limits_its_verdict() {
+        let labels = |omission| {
+            let decision = decide(Answer::Valid, vec![Doubt::Omitted(omission)], &[]);
+            let mut evidence = Evidence::default();
+            evidence.effects.insert(Effect::DisksWiped, 1);
+            let mut report = Report::of_decision("", &decision, "");
+            report.add_effects(&decision, &evidence, false);
+            Vec::from_iter(report.facts.iter().map(|it| it.label))
+        };
+
+        let program = "node".to_owned();
+        assert!(labels(Omission::RdrandVisible { program }).is_empty());
+        assert_eq!(labels(Omission::WrittenBack), ["untested"]);
+        assert_eq!(labels(Omission::SharedMapping), ["effects"]);
+    }
 }

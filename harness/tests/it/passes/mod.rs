@@ -16,6 +16,7 @@ mod members;
 mod models;
 mod obligations;
 mod operations;
+mod progress;
 mod recovery;
 mod self_test;
 mod world;

@@ -37,6 +37,9 @@ use super::tables::workload::WorkloadTable;
 use super::test_template::Templates;
 use super::topology::{Addresses, ProcessOwner, RemoteHost};
 
+/// Progress and further probes can make a recovery last this many times its limit.
+const RECOVERY_WAITS_MAX: u64 = 8;
+
 /// The timeout for a service that must complete before others start.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -377,14 +380,16 @@ impl Settings {
     /// Returns the time for which a run in virtual time waits for stated timers, and until the system works again.
     pub fn recovery_limit(&self) -> Duration {
         Duration::from_micros(
-            self.recovery_limit_us() + self.tables.faults.timers().stated_wait_us(),
+            RECOVERY_WAITS_MAX * self.recovery_limit_us()
+                + self.tables.faults.timers().stated_wait_us(),
         )
     }
 
-    /// Returns the latter in microseconds. It covers every wait that the file asks for.
+    /// Returns the time within which each part must make progress. It covers every wait that the file asks for.
     pub(crate) fn recovery_limit_us(&self) -> u64 {
         let faults = &self.tables.faults;
         let waits_us = faults.settle_us().max(self.eventually_us());
+        let waits_us = waits_us.max(faults.timers().stated_wait_us());
         waits_us.max(faults.recovery_us())
     }
 
@@ -435,7 +440,8 @@ impl Settings {
             + self.groups.iter().map(|it| it.restart.wait_max()).max().unwrap_or_default()
             // The system may settle both before and after the probes.
             + 2 * Duration::from_micros(self.tables.faults.settle_us())
-            + Duration::from_micros(self.declared_recovery_us().unwrap_or_default())
+            + Duration::from_micros(RECOVERY_WAITS_MAX * self.declared_recovery_us().unwrap_or_default())
+            + Duration::from_millis(self.tables.checker.values().filter_map(|it| it.stable_ms).max().unwrap_or(0).into())
     }
 
     /// Returns how long a client waits for an answer, in microseconds.

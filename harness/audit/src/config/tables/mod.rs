@@ -166,6 +166,8 @@ pub(crate) struct CheckerTable {
     pub(crate) command: CommandLine,
     /// How long after the faults it may take until the checker holds.
     pub(crate) eventually_ms: Option<NonZeroU32>,
+    /// The time for which it must then stay true.
+    pub(crate) stable_ms: Option<u32>,
     #[serde(default = "default_ms::<60_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
@@ -412,6 +414,11 @@ impl Tables {
         }
 
         self.check_faults()?;
+
+        for table in self.checker.values().filter(|it| it.stable_ms.is_some()) {
+            let why = "this checker has `stable_ms`, which needs `eventually_ms`";
+            ensure(table.eventually_ms.is_some(), &table.command, why)?;
+        }
 
         let repeats_finals = self.checker.values().any(|it| it.eventually_ms.is_some());
         for (name, table) in &self.workload {

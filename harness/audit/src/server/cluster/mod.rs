@@ -11,7 +11,6 @@
 
 pub(super) mod clients;
 mod context;
-mod eventually;
 mod faults;
 mod nodes;
 mod outcome;
@@ -21,7 +20,6 @@ mod recovery;
 mod sabotage;
 mod system;
 mod triggers;
-mod waits;
 mod workload;
 
 use std::fmt;
@@ -30,10 +28,9 @@ use std::time::Instant;
 
 use self::clients::Clients;
 use self::context::RunContext;
-use self::eventually::FinalRounds;
 use self::faults::Faults;
 use self::nodes::Nodes;
-use self::recovery::RecoveryWatch;
+use self::recovery::Recovered;
 use self::sabotage::Sabotage;
 use self::triggers::CallTriggers;
 use crate::server::plan::Plan;
@@ -45,10 +42,7 @@ pub(super) struct Cluster {
     clients: Clients,
     faults: Faults,
 
-    recovery: RecoveryWatch,
-    final_rounds: FinalRounds,
-    /// The time for which the output was watched after the faults, if that reached its `eventually_ms`.
-    output_waited_us: Option<u64>,
+    recovered: Recovered,
     sabotage: Sabotage,
 
     /// In virtual time, once the workload has started.
@@ -68,9 +62,7 @@ impl Cluster {
             clients: Clients::new(&run),
             run,
             faults: Faults::default(),
-            recovery: RecoveryWatch::default(),
-            final_rounds: FinalRounds::default(),
-            output_waited_us: None,
+            recovered: Recovered::default(),
             sabotage: Sabotage::default(),
             triggers: None,
             steering: Steering::default(),

@@ -8,11 +8,13 @@ use tribunal_engine::plan::choices::unrestricted_seed;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::fault_coverage::longest_outage_us;
 use tribunal_engine::run::system::drive::Driven;
+use tribunal_histories::Process;
 
 use super::Cluster;
 use crate::ending::ending;
 use crate::server::earlier_faults;
 use crate::server::ended_run::EndedRun;
+use crate::server::hang::Stalls;
 use crate::server::plan::Technique;
 use crate::world::keep_script;
 
@@ -25,10 +27,11 @@ impl Cluster {
         keep_script(
             plan.time,
             &folder,
-            &self
-                .run
-                .log
-                .without(&self.run.recovery.lock().unscripted_us()),
+            &self.run.log.with_finals(
+                driven.healed_after,
+                self.recovered.finals.clone(),
+                self.recovered.finals_delay_us,
+            ),
             driven,
             plan.threads(),
             self.steering.warm_up,
@@ -71,12 +74,12 @@ impl Cluster {
         }
     }
 
-    pub(super) fn into_ended_run(self, mut driven: Driven) -> EndedRun {
+    pub(super) fn into_ended_run(self, mut driven: Driven, stalls: Stalls) -> EndedRun {
         let run = self.run;
         let nodes = self.nodes.into_record(&run);
 
-        // Overlapping faults are short on purpose.
-        if run.profile.has_overlap {
+        // Overlapping and scheduled faults are short on purpose.
+        if run.profile.has_overlap || !run.plan.schedule.is_empty() {
             for fault in driven.faults.faults.values_mut() {
                 fault.too_short = 0;
             }
@@ -95,18 +98,37 @@ impl Cluster {
         let bypass = run.network.bypass(ports);
         let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
 
+        // The faults of the last probes stay in the history only if they may explain a failure.
+        let took_us = run.log.now_ns.unwrap_or_default() / 1_000;
+        let mut events = run.log.into_parts().0;
+        let unchecked = events.split_off(self.recovered.checked_events.unwrap_or(events.len()));
+        if !stalls.stalls.is_empty() || run.is_over.load(Ordering::Relaxed) || run.failure.is_some()
+        {
+            events.extend(
+                unchecked
+                    .into_iter()
+                    .filter(|it| it.process == Process::Nemesis),
+            );
+        }
+
         EndedRun {
             healed_after: driven.healed_after,
-            took_us: run.log.now_ns.unwrap_or_default() / 1_000,
+            probe_events: self
+                .recovered
+                .finals
+                .start
+                .saturating_sub(driven.healed_after.unwrap_or_default()),
+            took_us,
             ending: run.failure.unwrap_or_else(|| ending(&driven)),
             was_shortened: run.is_over.load(Ordering::Relaxed),
             violations: run.violations,
             ends: nodes.ends,
             unused: run.membership.unused(),
             earlier_crash: None,
-            hang: self.recovery.hang,
-            waits: self.final_rounds.waits,
-            output_waited_us: self.output_waited_us,
+            earlier_hang: None,
+            stalls,
+            waits: self.recovered.waits,
+            output_waited_us: self.recovered.output_waited_us,
             had_disk_errors: nodes.had_disk_errors,
             feedback: self.triggers.map(|_| feedback),
             received: nodes.received,
@@ -118,7 +140,7 @@ impl Cluster {
             printed: nodes.events,
             crash_copies: nodes.crash_copies,
             addresses: run.network.addresses,
-            events: run.log.into_parts().0,
+            events,
         }
     }
 }

@@ -5,13 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::plan::generator::seq;
 use tribunal_engine::run::coverage::Coverage;
-use tribunal_engine::run::system::drive::drive;
+use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
 
 use super::Cluster;
 use super::clients::commands::declare_commands;
 use super::context::RunContext;
+use super::recovery::Recovery;
 use super::triggers::CallTriggers;
 use crate::Time;
 use crate::server::ended_run::EndedRun;
@@ -41,24 +43,26 @@ impl Cluster {
         let setup_us = cluster.run.now_us();
         cluster.begin();
 
-        // Operations under faults, then `SystemUnderTest::recover`, then probes and final operations.
-        let options = cluster.drive_options(workload, &listing, setup_us);
-        let mut driven = drive(&mut cluster, options, stop);
-        cluster.save_script(&driven);
+        // Operations under faults, which end with `SystemUnderTest::recover`.
+        let (mut options, fresh) = cluster.drive_options(workload, &listing, setup_us);
+        let finals = std::mem::replace(&mut options.final_generator, seq([]));
+        let mut driver = Driver::start(&mut cluster, options, stop);
 
-        // Late effects.
-        if driven.healed_after.is_some() {
-            cluster.check_listing(&listing);
-            cluster.await_output(stop);
-            cluster.await_steady_nodes(stop);
-        }
+        // Probes, final operations and late effects.
+        let mut recovery = Recovery::new(&mut cluster, &mut driver, &listing, fresh, stop);
+        let mut driven = recovery.run(finals);
 
-        // Evidence, while the nodes still run.
-        cluster.end(&mut driven.faults, stop);
+        // Evidence, before the probes that disturb the cluster.
+        recovery.cluster.save_script(&driven);
+        recovery.cluster.collect_evidence(&mut driven.faults, stop);
+        recovery.probe_hidden_parts();
+        driven.end = driver.end().clone();
+
+        let stalls = cluster.take_stalls();
         cluster.read_while_down(stop);
 
         cluster.stop();
-        Ok(cluster.into_ended_run(driven))
+        Ok(cluster.into_ended_run(driven, stalls))
     }
 
     /// Starts the nodes and the clients of a seed.
@@ -106,12 +110,8 @@ impl Cluster {
         self.nodes.begin(&mut self.run);
     }
 
-    /// Judges the recovery, and collects the evidence of nodes and faults.
-    fn end(&mut self, coverage: &mut Coverage, stop: &dyn Fn() -> bool) {
-        self.nodes.end(&mut self.run);
-        self.recovery
-            .judge(&mut self.run, &self.nodes, &self.clients, coverage);
-
+    /// Collects the evidence of nodes and faults.
+    fn collect_evidence(&mut self, coverage: &mut Coverage, stop: &dyn Fn() -> bool) {
         self.nodes.collect_evidence(&mut self.run, coverage);
         self.faults.collect_evidence(&mut self.run, coverage);
         self.nodes.finish_logs(&mut self.run);

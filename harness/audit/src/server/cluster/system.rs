@@ -17,13 +17,17 @@ use tribunal_histories::{NodeId, SortedMap};
 use tribunal_virtual_time::nodes::retime;
 
 use super::Cluster;
+use super::recovery::patience::await_health;
 use crate::Time;
 
 impl Cluster {
     /// Saves the history so far, if the run is in a world.
     fn save_history(&mut self) {
         let run = &mut self.run;
-        if run.plan.time == Time::Virtual && run.has_begun {
+        if run.plan.time == Time::Virtual
+            && run.has_begun
+            && self.recovered.checked_events.is_none()
+        {
             let saved = self.spool.save(run.seed, run.log.events(), run.now_us());
             run.ok_or_abort(saved.map_err(|error| format!("cannot save the history: {error}")));
         }
@@ -73,6 +77,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn admit(&mut self, fault: Fault) -> Option<Fault> {
+        self.nodes.note_roles(&mut self.run);
         self.faults.admit(&mut self.run, &mut self.nodes, fault)
     }
 
@@ -83,7 +88,6 @@ impl SystemUnderTest for Cluster {
             self.save_history();
         }
         self.nodes.follow_logs(&self.run);
-        self.final_rounds.poll(&self.run);
         let ended = self.clients.poll_commands(&mut self.run, &mut self.nodes);
         if !ended.is_empty() {
             return ended;
@@ -116,8 +120,9 @@ impl SystemUnderTest for Cluster {
         if self.run.has_begun {
             self.faults
                 .finish(&mut self.run, &mut self.nodes, &mut self.clients, stop);
+            self.run.recovery.healed_us = Some(self.run.now_us());
         }
-        self.recovery.wait(&mut self.run, &mut self.nodes, stop);
+        self.recovered.unhealthy = await_health(&mut self.run, &mut self.nodes, stop);
     }
 
     fn is_broken(&self) -> bool {

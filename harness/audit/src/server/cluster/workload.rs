@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::plan::generator::{Call, once, phases, seq, sleep};
+use tribunal_engine::plan::generator::{Call, once, phases, reserve, seq, sleep};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
 use tribunal_engine::run::system::drive::{Options, drive};
@@ -12,10 +12,10 @@ use tribunal_histories::EventRecord;
 
 use super::Cluster;
 use crate::ending::{SCRIPTS, attributed_to};
-use crate::server::ablation::EvidenceSource;
 use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
+use crate::server::recovery::fresh::SharedFresh;
 use crate::world::{as_scripted, given_script};
 use crate::{Time, embedded};
 
@@ -37,13 +37,14 @@ impl Cluster {
         })
     }
 
-    /// Puts the generators and the nemesis of the run together. `setup_us` is the time that the cluster took to start.
+    /// Returns the generators and the nemesis of the run, and the source of its probes.
+    /// `setup_us` is the time that the cluster took to start.
     pub(super) fn drive_options(
         &mut self,
         workload: Workload,
         listing: &Listing,
         setup_us: u64,
-    ) -> Options {
+    ) -> (Options, Option<SharedFresh>) {
         let (plan, seed) = (&self.run.plan, self.run.seed);
 
         // After the last fault, the system is left alone for a while. Then everything is read.
@@ -63,26 +64,19 @@ impl Cluster {
             options.nemesis = Nemesis::default();
         }
         let mut options = follow_script(plan, options);
-        options.final_generator = self.run.recovery.extend(options.final_generator);
+        self.run.is_scripted = given_script(plan.time).is_some();
+
         // The final operations of a Rust test already continue until each kind has succeeded.
-        if plan.has_clients() && embedded::host().is_none() {
-            let is_over = Arc::clone(&self.run.is_over);
-            options = self
-                .run
-                .recovery
-                .add_probes(options, plan, listing, is_over);
+        if !plan.has_clients() || embedded::host().is_some() {
+            return (options, None);
         }
-
-        let script = given_script(self.run.plan.time);
-        self.run.is_scripted = script.is_some();
-        self.run.recovery.lock().is_scripted =
-            script.is_some_and(|it| it.workload_until_us.is_none());
-
-        options.final_generator = self.final_rounds.extend(&self.run, options.final_generator);
-        if plan.without_evidence == Some(EvidenceSource::FinalOperations) {
-            options.final_generator = seq([]);
-        }
-        options
+        let operations = listing.operations.clone().unwrap_or_else(|| {
+            let operations = (plan.workload.operations)(&plan.options_of(seed));
+            reserve([(plan.clients(), operations)], seq([]))
+        });
+        let fresh = SharedFresh::new(operations, plan.declarations(), plan.has_own_workload());
+        options.generator = fresh.follow(options.generator, true);
+        (options, Some(fresh))
     }
 
     /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all
@@ -121,12 +115,6 @@ impl Cluster {
         std::mem::replace(&mut self.run.log, recorded)
             .into_parts()
             .0
-    }
-
-    /// Records if the run has not used all operations that the user's program listed.
-    pub(super) fn check_listing(&mut self, listing: &Listing) {
-        let begun = self.run.recovery.lock().ended_before_heal;
-        self.run.evidence.omissions.extend(listing.omission(begun));
     }
 }
 

@@ -114,7 +114,11 @@ impl Judge<'_> {
             return Err(SkippedCrash::Bootstrapped);
         }
 
-        let text = self.dump_copy(copy, began)?;
+        let programs = Programs {
+            folder: self.folder.join(copy.name()),
+            ..self.programs()
+        };
+        let text = programs.dump_copy(copy.node, began)?;
         let mut committed =
             Committed::read(copy.node, protocol, &text).ok_or(SkippedCrash::Unreadable)?;
         committed.drop_newest();
@@ -127,42 +131,6 @@ impl Judge<'_> {
             text,
             committed,
         })
-    }
-
-    /// Returns the events of a copy. All commands share one timeout, from when the first `began`.
-    fn dump_copy(&self, copy: CrashCopy, began: Instant) -> Result<String, SkippedCrash> {
-        use SkippedCrash::{OutsideData, Unreadable};
-
-        let tables = &self.plan.settings.tables;
-        let owner = Some(ProcessOwner::Node(copy.node));
-        let programs = Programs {
-            folder: self.folder.join(copy.name()),
-            ..self.programs()
-        };
-
-        if let Some((format, folder)) = tables.logs.first_key_value() {
-            let folder = PathBuf::from(programs.filled(owner, folder).or(Err(Unreadable))?);
-            let dump = if *format == LogFormat::Zookeeper {
-                // All its transactions count: no zxid may have two values, whether it was delivered or not.
-                zookeeper::dump(&[folder], 0).map(|dumps| dumps.concat())
-            } else {
-                etcd::dump(&folder)
-            };
-            return dump.or(Err(Unreadable));
-        }
-
-        let table = tables.events.as_ref().ok_or(Unreadable)?;
-        let command = table.dump.as_ref().ok_or(Unreadable)?;
-        let mut words = command.get_ref().iter();
-        if !words.any(|word| word.get_ref().contains("{data}")) {
-            return Err(OutsideData);
-        }
-
-        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-        let start = programs
-            .program(owner, command, "dump")
-            .or(Err(Unreadable))?;
-        ask(&start, &"".into(), timeout.saturating_sub(began.elapsed())).or(Err(Unreadable))
     }
 
     /// Returns the verdicts on dumps that contradict each other, and stores those dumps.
@@ -185,5 +153,37 @@ impl Judge<'_> {
             sentences.push(ASSUMPTION.to_owned());
         }
         Some(judged)
+    }
+}
+
+impl Programs<'_> {
+    /// Returns the events in a copy of the files of a node. All commands share one timeout, from when the first `began`.
+    pub(super) fn dump_copy(&self, node: NodeId, began: Instant) -> Result<String, SkippedCrash> {
+        use SkippedCrash::{OutsideData, Unreadable};
+
+        let tables = &self.plan.settings.tables;
+        let owner = Some(ProcessOwner::Node(node));
+
+        if let Some((format, folder)) = tables.logs.first_key_value() {
+            let folder = PathBuf::from(self.filled(owner, folder).or(Err(Unreadable))?);
+            let dump = if *format == LogFormat::Zookeeper {
+                // All its transactions count: no zxid may have two values, whether it was delivered or not.
+                zookeeper::dump(&[folder], 0).map(|dumps| dumps.concat())
+            } else {
+                etcd::dump(&folder)
+            };
+            return dump.or(Err(Unreadable));
+        }
+
+        let table = tables.events.as_ref().ok_or(Unreadable)?;
+        let command = table.dump.as_ref().ok_or(Unreadable)?;
+        let mut words = command.get_ref().iter();
+        if !words.any(|word| word.get_ref().contains("{data}")) {
+            return Err(OutsideData);
+        }
+
+        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+        let start = self.program(owner, command, "dump").or(Err(Unreadable))?;
+        ask(&start, &"".into(), timeout.saturating_sub(began.elapsed())).or(Err(Unreadable))
     }
 }

@@ -10,6 +10,7 @@ mod output;
 mod programs;
 mod recovery;
 mod redelivery;
+mod running;
 mod stored;
 mod success;
 pub(super) mod unfinished;
@@ -19,7 +20,7 @@ use std::path::PathBuf;
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
-use tribunal_engine::judge::obligation::EventSource;
+use tribunal_engine::judge::obligation::{EventSource, Obligation};
 use tribunal_engine::judge::{Judged, Outcomes, history_of, holds};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
@@ -32,6 +33,7 @@ use self::cleanup::tidy;
 use self::output::JudgedOutput;
 use self::programs::Programs;
 pub(super) use self::programs::check_again;
+pub(super) use self::running::{dump_running, history_so_far, is_violated_so_far};
 use self::stored::JudgedFiles;
 use self::success::succeeded;
 use super::ablation::EvidenceSource;
@@ -70,14 +72,15 @@ pub(super) fn judge(
     }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
+    let (lines, shutdown) = run.log_lengths.lines();
     let judge = Judge {
         plan,
         seed,
         // Programs that judge have another working directory.
         folder: folder.canonicalize().unwrap_or(folder),
         run: &run,
+        lines: &lines,
     };
-    let (lines, shutdown) = run.log_lengths.lines();
     let output = judge.output(&history, &lines, &shutdown);
     let mut violations = run.violations.clone();
     for (phase, violation) in output.violations {
@@ -132,7 +135,7 @@ pub(super) fn judge(
 
 /// Brings a run into the form that the checkers expect.
 fn prepare(plan: &Plan, run: &mut EndedRun) {
-    run.convert_earlier_format(plan.nodes);
+    run.convert_earlier_format(plan);
     if let Some(source) = plan.without_evidence {
         run.discard(source);
     }
@@ -144,7 +147,10 @@ fn prepare(plan: &Plan, run: &mut EndedRun) {
         drop_commands(plan, run);
     }
     if plan.declarations().any(|it| it.is_local) {
-        let before_final_reads = run.healed_after.unwrap_or(run.events.len());
+        let before_final_reads = run
+            .healed_after
+            .map_or(usize::MAX, |it| it + run.probe_events)
+            .min(run.events.len());
         redelivery::excuse(&mut run.events[..before_final_reads], plan.declarations());
     }
 }
@@ -156,9 +162,13 @@ fn collected(add: impl FnOnce(&mut Judged)) -> Judged {
     judged
 }
 
+fn is_command(plan: &Plan, event: &EventRecord) -> bool {
+    matches!(event.process, Process::Client(it) if it as usize % plan.threads() >= plan.clients())
+}
+
 /// Removes the test commands from the events of a run, because the checker of the clients does not know them.
 fn drop_commands(plan: &Plan, run: &mut EndedRun) {
-    let is_kept = |event: &EventRecord| !matches!(event.process, Process::Client(it) if it as usize % plan.threads() >= plan.clients());
+    let is_kept = |event: &EventRecord| !is_command(plan, event);
     run.healed_after = run
         .healed_after
         .map(|count| run.events[..count].iter().filter(|it| is_kept(it)).count());
@@ -181,6 +191,7 @@ struct Judge<'a> {
     seed: u64,
     folder: PathBuf,
     run: &'a EndedRun,
+    lines: &'a [Line],
 }
 
 /// How often each property was tested.
@@ -191,23 +202,16 @@ impl Judge<'_> {
     fn output(&self, history: &History, lines: &[Line], shutdown: &[Line]) -> JudgedOutput {
         let (run, properties) = (self.run, &self.plan.settings.output);
         let is_complete = run.ending.answer() == Answer::Valid
-            && run.hang.is_none()
+            && !run.stalls.affect_clients()
             && !self.needs_operator()
             && !run.log_lengths.has_shrunk();
-        let wait_us = if is_complete {
-            let end_us = run.log_lengths.end_us();
-            run.output_waited_us
-                .map(|waited_us| end_us.saturating_sub(waited_us)..end_us)
-        } else {
-            None
-        };
 
         let mut judged = output::judge(properties, lines, shutdown, run.had_disk_errors);
         judged.add_keyed(
             properties,
             &Output::new(properties, lines, shutdown),
             history,
-            wait_us.as_ref(),
+            run.output_waited_us.filter(|_| is_complete),
         );
         judged
     }
@@ -224,9 +228,7 @@ impl Judge<'_> {
     ) -> (Verdict, Exercised) {
         let run = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, files, stop);
-        // If only one kind of operation is stuck, the final reads have run.
-        let lacks_reads = run.hang.as_ref().is_some_and(|it| it.operation.is_none());
-        let is_cut_short = run.ending.answer() != Answer::Valid || lacks_reads;
+        let is_cut_short = run.ending.answer() != Answer::Valid || run.stalls.lack_final_reads();
         if is_cut_short && ModelTraits::of(&judged.violated).needs_final_reads {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
         }
@@ -274,7 +276,7 @@ impl Judge<'_> {
         let run = self.run;
         let mut crashes = run.violations.crashes();
         if !crashes.any(|it| matches!(it.occasion, Occasion::Running(_))) {
-            parts.splice(0..0, collected(|it| self.add_hang(it)).parts);
+            parts.splice(0..0, run.stalls.judge(self.plan, &self.folder, self.lines));
         }
 
         match run.ending.answer() {
@@ -288,7 +290,7 @@ impl Judge<'_> {
             let (success, warnings) = succeeded(history);
             if success.answer() == Answer::Valid {
                 remarks.extend(warnings);
-                parts.extend(run.hang.is_none().then(|| self.check_recovery(history)));
+                parts.extend((!run.stalls.affect_clients()).then(|| self.check_recovery(history)));
                 parts.push(success);
             } else {
                 parts.insert(0, success);
@@ -313,6 +315,16 @@ impl Judge<'_> {
         files
             .events
             .add_evidence(EventSource::Dump, &replica_sets, &mut evidence);
+        // The run has waited for each member, and has a stall for any that is behind.
+        evidence.counts.retain(|it| {
+            !matches!(
+                it,
+                Obligation::NodeEntries {
+                    source: EventSource::Latest,
+                    ..
+                }
+            )
+        });
         evidence.effects.extend(files.crashes.effects.clone());
         evidence.omissions.extend(files.crashes.omissions.clone());
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {

@@ -1,7 +1,6 @@
 //! Judges what the nodes printed during a run, by the properties in `[output]` and for reports of defects.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::evidence::Omission;
@@ -83,13 +82,13 @@ pub(super) fn judge(
 }
 
 impl JudgedOutput {
-    /// Adds the properties that relate lines by a key. `wait_us` is as for [`at_least_once::check`].
+    /// Adds the properties that relate lines by a key. `waited_us` is as for [`at_least_once::check`].
     pub(super) fn add_keyed(
         &mut self,
         properties: &OutputProperties,
         output: &Output<'_>,
         history: &History,
-        wait_us: Option<&Range<u64>>,
+        waited_us: Option<u64>,
     ) {
         for property in &properties.at_most_once {
             self.add(property.0, at_most_once::check(property, output));
@@ -100,7 +99,7 @@ impl JudgedOutput {
         for property in &properties.at_least_once {
             self.add(
                 property.name,
-                at_least_once::check(property, output, history, wait_us),
+                at_least_once::check(property, output, history, waited_us),
             );
         }
     }

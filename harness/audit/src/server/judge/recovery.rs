@@ -2,23 +2,13 @@
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::judge::{Judged, LIVENESS, holds};
+use tribunal_engine::judge::{LIVENESS, holds};
 use tribunal_histories::History;
 
 use super::Judge;
 use crate::embedded;
 
 impl Judge<'_> {
-    /// Adds a verdict for each hang.
-    pub(super) fn add_hang(&self, judged: &mut Judged) {
-        let others = self.run.hang.iter().flat_map(|first| &first.others);
-        for hang in self.run.hang.iter().chain(others) {
-            judged
-                .parts
-                .push(hang.judge(&self.plan.settings, &self.folder));
-        }
-    }
-
     /// Returns whether the run lacks its final reads because of a fault that needs an operator.
     pub(super) fn needs_operator(&self) -> bool {
         let mut omissions = self.run.evidence.omissions.iter();

@@ -6,19 +6,18 @@
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::investigate::regression::Symptom;
 use tribunal_engine::judge::anomaly::involved;
-use tribunal_engine::judge::{Outcomes, history_of, judges_ends};
+use tribunal_engine::judge::{Outcomes, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
-use tribunal_histories::{EventRecord, History, Outcome, Process};
+use tribunal_histories::{EventRecord, History, Outcome};
 
 use super::programs::check_again;
-use super::redelivery;
-use crate::embedded;
+use super::running::history_so_far;
 use crate::ending::{STOPPED, cut_short};
 use crate::server::plan::Plan;
 
 /// Returns a run that is invalid if these events have a violation, and otherwise unknown.
 pub(crate) fn judge(plan: &Plan, seed: u64, events: Vec<EventRecord>) -> Outcomes {
-    let history = prepared(plan, events);
+    let history = history_so_far(plan, events);
     let violation = |name: &str| {
         let table = plan.settings.tables.checker.get(name);
         let needs_end = match table {
@@ -39,26 +38,6 @@ pub(crate) fn judge(plan: &Plan, seed: u64, events: Vec<EventRecord>) -> Outcome
     let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
     run.violated = Symptom::of_run(&run).unwrap_or_default().property;
     run
-}
-
-/// Returns the history in the form that checkers expect.
-fn prepared(plan: &Plan, mut events: Vec<EventRecord>) -> History {
-    if let Some(test) = embedded::host() {
-        (test.restore)(&mut events);
-    }
-    if plan.has_clients() {
-        let is_command = |client: u32| client as usize % plan.threads() >= plan.clients();
-        events.retain(|it| !matches!(it.process, Process::Client(client) if is_command(client)));
-    }
-
-    let declarations = plan.declarations();
-    if declarations.any(|it| it.is_local) {
-        redelivery::excuse(&mut events, declarations);
-    }
-    if plan.has_own_workload() {
-        declarations.annotate(&mut events);
-    }
-    history_of(events)
 }
 
 /// Returns whether a user's checker blames a read that began after everything else that it names had ended. Otherwise,

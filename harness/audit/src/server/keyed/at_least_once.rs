@@ -1,11 +1,9 @@
 //! Checks that each acknowledged operation has a line with its key.
 //!
 //! A missing line is a violation only if the run has waited for it, and the pattern has found the line of some other
-//! operation. Otherwise the pattern may be wrong, and the verdict is unknown. It is also unknown if the workers were
-//! still working through a backlog.
+//! operation. Otherwise the pattern may be wrong, and the verdict is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Omission;
@@ -18,10 +16,7 @@ use crate::config::tables::output::{AtLeastOnce, OperationPart};
 use crate::ending::invalid;
 use crate::output::shown;
 
-const ADVICE: &str = "If the work takes longer, raise `eventually_ms` or lower --rate. A worker must flush its line before it acknowledges a job.";
-
-/// Workers have a backlog if they finish new jobs in each of this many parts of the wait.
-const BACKLOG_PARTS: u64 = 4;
+const ADVICE: &str = "If a job or its retry takes longer, raise `eventually_ms`. A worker must flush its line before it acknowledges a job.";
 
 /// An operation, and the key that its line must have.
 type Keyed = (Operation, String);
@@ -62,6 +57,23 @@ impl AtLeastOnce {
         keyed.collect()
     }
 
+    /// Returns when each key was first printed, and the nodes that have printed any.
+    fn printed(
+        &self,
+        output: &Output<'_>,
+        expected: &BTreeSet<String>,
+    ) -> (BTreeMap<String, u64>, BTreeSet<NodeId>) {
+        let mut printed = BTreeMap::new();
+        let mut workers = BTreeSet::new();
+        for line in &output.lines {
+            for key in line.keys(&self.pattern) {
+                printed.entry(unpadded(key, expected)).or_insert(line.at_us);
+                workers.insert(line.node);
+            }
+        }
+        (printed, workers)
+    }
+
     fn violation(
         &self,
         history: &History,
@@ -96,6 +108,44 @@ impl AtLeastOnce {
     }
 }
 
+/// The state of the acknowledged operations.
+#[derive(Debug, Default)]
+pub(crate) struct Jobs {
+    pub(crate) finished: u64,
+    pub(crate) missing: u64,
+    /// The time at which the latest was finished.
+    pub(crate) last_us: u64,
+}
+
+impl Jobs {
+    pub(in crate::server) fn count(
+        properties: &[AtLeastOnce],
+        output: &Output<'_>,
+        history: &History,
+    ) -> Self {
+        let mut jobs = Self::default();
+        for property in properties {
+            let expected = property
+                .acknowledged(history)
+                .into_iter()
+                .flatten()
+                .map(|it| it.1)
+                .collect();
+            let (printed, _) = property.printed(output, &expected);
+            for key in &expected {
+                match printed.get(key) {
+                    Some(at_us) => {
+                        (jobs.finished, jobs.last_us) =
+                            (jobs.finished + 1, jobs.last_us.max(*at_us))
+                    }
+                    None => jobs.missing += 1,
+                }
+            }
+        }
+        jobs
+    }
+}
+
 /// Reads a printed `007` as `7`, unless `007` itself is expected.
 fn unpadded(key: String, expected: &BTreeSet<String>) -> String {
     match key.parse::<i128>() {
@@ -104,21 +154,12 @@ fn unpadded(key: String, expected: &BTreeSet<String>) -> String {
     }
 }
 
-/// Returns whether jobs were finished throughout the wait. A few late retries do not count as a backlog.
-fn has_backlog(finished_us: impl Iterator<Item = u64>, wait_us: &Range<u64>) -> bool {
-    let part_us = (wait_us.end - wait_us.start).div_ceil(BACKLOG_PARTS);
-    let parts = finished_us
-        .filter(|at| wait_us.contains(at))
-        .map(|at| (at - wait_us.start) / part_us);
-    BTreeSet::from_iter(parts).len() as u64 == BACKLOG_PARTS
-}
-
-/// Judges the property. `wait_us` is the time after the faults for which the output is complete, if that was long enough.
+/// Judges the property. `waited_us` is the time after the faults for which the output is complete, if that was long enough.
 pub(crate) fn check(
     property: &AtLeastOnce,
     output: &Output<'_>,
     history: &History,
-    wait_us: Option<&Range<u64>>,
+    waited_us: Option<u64>,
 ) -> Checked {
     let AtLeastOnce {
         name,
@@ -133,16 +174,7 @@ pub(crate) fn check(
     };
 
     let expected = BTreeSet::from_iter(acknowledged.iter().map(|it| it.1.clone()));
-    let mut printed = BTreeMap::new();
-    let mut workers = BTreeSet::new();
-    for line in &output.lines {
-        for key in line.keys(pattern) {
-            printed
-                .entry(unpadded(key, &expected))
-                .or_insert(line.at_us);
-            workers.insert(line.node);
-        }
-    }
+    let (printed, workers) = property.printed(output, &expected);
 
     let count = acknowledged.len() as u64;
     let (done, mut missing): (Vec<_>, Vec<_>) = acknowledged
@@ -162,7 +194,7 @@ pub(crate) fn check(
             }),
         };
     }
-    let Some(wait_us) = wait_us else {
+    let Some(waited_us) = waited_us else {
         return unknown("lines are missing, but the run or a log was cut short");
     };
 
@@ -179,14 +211,7 @@ pub(crate) fn check(
             "no line matched '{pattern}' with the key of any `{operation}`; check the pattern, and that the workers run and flush their output"
         ));
     }
-    if has_backlog(done.iter().map(|it| printed[&it.1]), wait_us) {
-        return unknown(&format!(
-            "the workers were still busy at the end, with {} of {count} jobs left; lower --rate, or raise `eventually_ms`",
-            missing.len()
-        ));
-    }
 
-    let waited_us = wait_us.end - wait_us.start;
     let verdict = property.violation(history, missing, workers.into_iter().collect(), waited_us);
     Checked {
         count,

@@ -70,15 +70,14 @@ fn only_acknowledged_operations_need_a_line() {
         (2, "1 done 1, 1 done 2", "", Unknown),
     ] {
         assert_eq!(
-            answer(check(index, log, shutdown, Some(&(0..1)))),
+            answer(check(index, log, shutdown, Some(1))),
             expected,
             "{log}"
         );
     }
     assert_eq!(answer(check(0, "1 done 1", "", None)), Unknown);
 
-    let incident =
-        Incident::of(&check(0, "1 done 1", "", Some(&(0..1))).objection.unwrap()).unwrap();
+    let incident = Incident::of(&check(0, "1 done 1", "", Some(1)).objection.unwrap()).unwrap();
     assert_eq!((incident.at_us, incident.operations), (2, vec![2]));
 }
 

@@ -86,11 +86,6 @@ impl LogLengths {
         }
     }
 
-    /// Returns the last recorded moment.
-    pub(crate) fn end_us(&self) -> u64 {
-        self.lengths.last_key_value().map_or(0, |(at_us, _)| *at_us)
-    }
-
     /// Returns whether a log has ever become shorter.
     pub(crate) fn has_shrunk(&self) -> bool {
         (0..self.logs.len()).any(|log| {

@@ -89,6 +89,8 @@ pub struct Plan {
     pub limits: Limits,
     pub search: SearchOptions,
     pub without_evidence: Option<EvidenceSource>,
+    /// True if a failure may be excused, so that a run must go on after it.
+    pub has_accepted_failures: bool,
     /// The cluster of the first run, which is started before anything else.
     pub first: FirstCluster,
     /// What all runs leave out.

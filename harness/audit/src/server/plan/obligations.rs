@@ -68,7 +68,12 @@ impl Plan {
         }
 
         let own = self.settings.own_workload(self.workload);
-        for name in own.into_iter().flat_map(|it| it.required_operations()) {
+        let own = own.into_iter().flat_map(|it| it.required_operations());
+        for name in own.chain(
+            self.described_operations()
+                .into_iter()
+                .map(|it| -> &str { it }),
+        ) {
             all.push(Obligation::Operation {
                 workload: workload(),
                 any_of: vec![name.to_owned()],
@@ -83,6 +88,27 @@ impl Plan {
             all.push(Obligation::LargeValue);
         }
         all
+    }
+
+    /// Returns whether the tables `[operation.NAME]` define the clients' requests.
+    pub(crate) fn uses_operation_tables(&self) -> bool {
+        let program = self
+            .settings
+            .tables
+            .client
+            .get_ref()
+            .program(self.workload.name);
+        program.is_none() && self.database_protocol().is_none() && embedded::host().is_none()
+    }
+
+    /// Lists the operations that a system may lack, but for which this subject has a table.
+    pub(crate) fn described_operations(&self) -> Vec<&'static str> {
+        let optional = self.workload.expected.iter().copied();
+        optional
+            .filter(|it| {
+                self.uses_operation_tables() && self.settings.tables.operation.contains_key(*it)
+            })
+            .collect()
     }
 
     /// Returns the names of the model and the checkers that judge a run with clients.
@@ -189,7 +215,7 @@ impl Plan {
                 let need = if is_named && is_drawn {
                     Need::Required
                 } else {
-                    Need::Reported
+                    Need::Promised
                 };
                 let nodes = NodeId::all(settings.exposed_nodes())
                     .filter(|node| settings.has_upgrade(*node));
@@ -199,6 +225,8 @@ impl Plan {
             } else if !is_named {
                 let need = if self.added.iter().any(|it| it.name == family.name) {
                     Need::Required
+                } else if settings.survives.iter().any(|it| it.name == family.name) {
+                    Need::Promised
                 } else if family.is_user_defined() || family.changes_members() {
                     Need::Reported
                 } else {

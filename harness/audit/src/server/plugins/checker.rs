@@ -56,7 +56,7 @@ pub(crate) struct Wait {
     pub(crate) until_us: u64,
     /// The number of threads. A client that replaces another has a number that is greater by this.
     pub(crate) threads: usize,
-    /// True if the last round began after the checker's time was up. Earlier releases stopped as soon as it held.
+    /// True if the checker had to hold in the last round.
     pub(crate) is_overdue: bool,
     /// True if each operation of that round succeeded for some client. Otherwise, a checker may hold for lack of data.
     pub(crate) is_answered: bool,
@@ -66,6 +66,9 @@ pub(crate) struct Wait {
     /// When the probes began and ended. They are not repetitions, even if some are equal.
     #[serde(default)]
     pub(crate) probing_us: (u64, u64),
+    /// The time at which the checker first held.
+    #[serde(default)]
+    pub(crate) held_us: Option<u64>,
 }
 
 impl Wait {
@@ -162,13 +165,17 @@ pub(crate) fn check_eventually(
     }
     if verdict.answer() == Answer::Invalid {
         if !wait.is_overdue {
-            return unknown("held during the run, but not after the nodes were stopped");
+            return unknown("did not hold at the end, but its time was not up");
         }
 
         let waited_s = (wait.until_us - wait.since_us) as f64 / 1e6;
         verdict.sentences.push(format!(
             "The checker failed {waited_s:.1} s after all faults had ended."
         ));
+        verdict.sentences.extend(wait.held_us.map(|held_us| {
+            let held_s = (held_us - wait.since_us) as f64 / 1e6;
+            format!("It had held after {held_s:.1} s. If its results may expire, set `stable_ms` to the time for which they must stay.")
+        }));
     }
     verdict
 }
@@ -411,6 +418,7 @@ mod tests {
             is_answered: true,
             lacks_reads: false,
             probing_us: (0, 0),
+            held_us: None,
         };
         let hidden = wait.hidden(&history);
         assert_eq!(hidden, [2, 3, 4, 5, 10, 11].into());

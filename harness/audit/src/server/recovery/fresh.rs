@@ -14,7 +14,7 @@ use tribunal_histories::{Kind, Value};
 const DRAWS_MAX: usize = 2_000;
 
 #[derive(Clone)]
-pub(super) struct Fresh {
+pub(crate) struct Fresh {
     declarations: Declarations,
     operations: Box<dyn Generator>,
     is_own: bool,
@@ -65,7 +65,7 @@ impl Fresh {
     }
 
     /// Returns the next suitable operation, and drops those before it. If there is none, nothing is dropped.
-    pub(super) fn find(
+    pub(crate) fn find(
         &mut self,
         context: &mut Context,
         is_suitable: impl Fn(&Invocation) -> bool,
@@ -90,11 +90,11 @@ impl Fresh {
 }
 
 #[derive(Clone)]
-pub(super) struct SharedFresh(Arc<Mutex<Fresh>>);
+pub(crate) struct SharedFresh(Arc<Mutex<Fresh>>);
 
 impl SharedFresh {
     /// `operations` is the workload's generator in its initial state, without a pace or a limit.
-    pub(super) fn new(
+    pub(crate) fn new(
         operations: Box<dyn Generator>,
         declarations: Declarations,
         is_own: bool,
@@ -107,12 +107,12 @@ impl SharedFresh {
         })))
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, Fresh> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Fresh> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Follows the operations of a generator. With `uses_values`, they come from the same workload as the fresh ones.
-    pub(super) fn follow(
+    pub(crate) fn follow(
         &self,
         inner: Box<dyn Generator>,
         uses_values: bool,

@@ -62,10 +62,14 @@ fn of_node(
         Cause::Silent {
             node,
             since_us: silence.since_us,
+            has_stopped: silence.has_stopped,
             error: covered.error.as_name().map(str::to_owned),
             logs,
         }
     });
+    if covered.is_standby && covered.all.ok == 0 && silent.is_none() {
+        return Row::new(obligation, Need::Reported, 0).or_because(Cause::Standby);
+    }
     Row::new(obligation, need, covered.all.ok).unless(silent)
 }
 
@@ -111,14 +115,19 @@ fn of_operations(
         };
         Row::new(obligation, need, outcomes.ok).or_because(Cause::Attempts {
             outcomes,
-            is_optional: demands.may_refuse && workload.expected.contains(&names[0]),
+            is_optional: tries_min > 0
+                && demands.may_refuse
+                && workload.expected.contains(&names[0]),
         })
     };
     let needed = workload
         .evidence
         .iter()
         .map(|names| row(names, demands.tries_min));
-    let expected = expected.iter().map(|name| row(&[name], TRIES));
+    let expected = expected
+        .into_iter()
+        .filter(|it| !listed.contains(**it))
+        .map(|name| row(&[name], TRIES));
     let listed = listed.iter().map(|name| row(&[name], 0));
     needed.chain(expected).chain(listed).collect()
 }

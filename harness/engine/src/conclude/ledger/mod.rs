@@ -100,6 +100,7 @@ pub(super) fn of_sweep(
     }
     explain_stops(&mut rows, &totals.evidence);
     explain_idle_faults(&mut rows, described, &totals.evidence);
+    resolve_needs(&mut rows, described, &totals.evidence);
     if totals.runs >= THOROUGH_RUNS
         && let Some(subject) = described.last()
     {
@@ -119,6 +120,30 @@ pub(super) fn of_sweep(
         }
     }
     distinct
+}
+
+/// Opens the rows that some run has missed, and decides which promises prevent a pass.
+fn resolve_needs(rows: &mut [Row], subjects: &[Description], evidence: &Evidence) {
+    // A search has the time to draw every fault. A fault that was drawn in vain would be so again.
+    let is_search = subjects.iter().any(|it| it.sampling == Sampling::Search);
+    let has_spared_nodes = evidence.effect(Effect::FaultsLimited) > Some(0);
+
+    for row in rows {
+        if row.need == Need::Promised {
+            let is_required =
+                is_search || has_spared_nodes || matches!(row.cause(), Cause::NoEffect(_));
+            row.need = if is_required {
+                Need::Required
+            } else {
+                Need::Reported
+            };
+        }
+
+        let runs = evidence.missed.get(&row.obligation);
+        *row = row
+            .clone()
+            .unless((runs > 0 && row.is_met()).then_some(Cause::MissedBy(runs)));
+    }
 }
 
 /// Returns the row that requires a fault. A partition that has blocked nothing is not in the `count`.
@@ -224,10 +249,6 @@ fn of_plan(
         {
             (Need::Reported, evidence.counts.get(obligation))
         }
-        // A search has the time to reach every node.
-        Obligation::Upgrade { .. } if is_search => {
-            (Need::Required, evidence.counts.get(obligation))
-        }
         _ => (*need, evidence.counts.get(obligation)),
     };
     Some(Row::new(obligation.clone(), need, count))
@@ -259,9 +280,9 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
         let is_counted =
             *obligation == Obligation::DiskWrites || events::is_about_events(obligation);
         if !is_counted && !is_planned(obligation) {
-            // An idle worker may be a standby.
+            // An idle worker may be a standby, and a new member may still be catching up.
             let need = match obligation {
-                Obligation::Worker { .. } => Need::Reported,
+                Obligation::Worker { .. } | Obligation::NewMemberUpdated => Need::Reported,
                 _ => Need::Required,
             };
             rows.push(Row::new(obligation.clone(), need, count));

@@ -10,126 +10,49 @@
 //! | `Upgrade { n2 }` | none reported | open |
 //!
 //! No layer has objected, but the verdict is unknown: "n2 was never upgraded". Only a positive count meets an obligation,
-//! so a layer that reports nothing cannot cause a pass. The [ledger](crate::conclude::ledger) does the counting.
+//! so a layer that reports nothing cannot cause a pass. The [ledger](crate::conclude::ledger) does the counting,
+//! and `table.rs` has all kinds.
 
+mod table;
 mod text;
 
 use std::mem::discriminant;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::SkippedCheck;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::SortedMap;
 
+pub use self::table::{Obligation, Omission};
 use crate::run::coverage::{Operations, Topic};
 
-/// One thing that the runs must show. A `node` that is a string is the node's name in reports.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "kebab-case")]
-pub enum Obligation {
-    /// This many runs were made.
-    Runs { requested: u64 },
-    /// This many seeds were run.
-    Seeds { requested: u64 },
-    /// A run reached its end, although an accepted failure ends others.
-    CompleteRun,
-    /// A kept failure ran, and no longer fails.
-    Kept { id: String },
+/// The runs that must meet a row of the table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Scope {
+    /// One run is enough, so more seeds may help.
+    SomeRun,
+    /// No other run can make up for one that misses it.
+    EveryRun,
+}
 
-    /// The node served its clients, also after the faults.
-    Node { workload: String, node: NodeId },
-    /// An operation succeeded after all faults had ended.
-    FinalOperations,
-    /// One of these operations succeeded at a node after its restart.
-    AfterRestart { any_of: Vec<String> },
-    /// The exit status of the node's process was examined.
-    ExitStatus { node: String },
-    /// The node printed a line of an `at_least_once` property, as another replica did.
-    Worker { node: String },
-
-    /// Any operation succeeded.
-    Success,
-    /// The workload made an operation.
-    Workload { name: String },
-    /// One of these operations succeeded.
-    Operation {
-        workload: String,
-        any_of: Vec<String>,
-    },
-    /// A large value was read back.
-    LargeValue,
-    /// An update began during another operation, and both succeeded.
-    Concurrency,
-    /// A read or a dequeue returned something that had been written.
-    DataRead { workload: String },
-    /// A replica returned new data in the second half of a run.
-    ReplicaRead,
-    /// A model or a checker reached a verdict.
-    Checker { name: String },
-    /// The assertions of the programs were read to the end.
-    AssertionsRead,
-    /// An assertion held.
-    Assertion { message: String },
-    /// A property of the nodes' output had a line to check.
-    OutputProperty { name: String },
-    /// A cluster property of a simulation was exercised.
-    ClusterProperty { id: String, name: String },
-    /// A run reached a probe of the subject, such as a `sometimes` pattern.
-    Probe { name: String },
-    /// A run reached a probe of a workload.
-    WorkloadProbe { workload: String, name: String },
-
-    /// Protocol events exercised some property.
-    Events,
-    /// At least two nodes reported events.
-    EventsCompared,
-    /// The node reported events.
-    NodeEvents { node: String },
-    /// The node reported this event, as other replicas did. Without a name, any event counts.
-    NodeEntries {
-        node: String,
-        source: EventSource,
-        event: Option<String>,
-    },
-    /// Events exercised a property, and none of its checks was skipped.
-    EventProperty { name: String },
-    /// Each consensus group met the obligations of events by itself.
-    EventGroups,
-    /// A pattern made an event.
-    EventPattern { regex: String },
-
-    /// Any fault was injected.
-    AnyFault,
-    /// A fault of this family was injected.
-    Fault { name: String },
-    /// The other nodes made progress during a fault of this kind.
-    Progress { fault: String },
-    /// An outage outlasted a timer that the subject file states in `timers_ms` of `[faults]`.
-    Timer { duration_ms: u64 },
-    /// A node lost power.
-    PowerFailure,
-    /// A node lost its disk.
-    Wipe,
-    /// The disk model saw a write of data.
-    DiskWrites,
-    /// A node lost power in a run that had not synced the files of the first start for it.
-    Installation,
-    /// The node started as its new version.
-    Upgrade { node: String },
-    /// A member was added.
-    MemberAdded,
-    /// An added member served a client, or listed the members if it has no clients.
-    NewMemberServed,
-    /// A member was removed.
-    MemberRemoved,
-    /// The operator's command restarted the cluster.
-    Bootstrap,
-    /// The leader was known when a fault was aimed at it.
-    Leader,
-
-    /// A self-test caught its planted bugs of this topic.
-    Controls { topic: Topic },
-    /// Every shard of a campaign met its obligations of this topic.
-    Shards { topic: Topic },
+/// The reason why the files of a crashed node were not compared with other dumps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SkippedCrash {
+    /// They are not in the node's folder on this machine.
+    OutsideData,
+    /// They could not be copied or dumped.
+    Unreadable,
+    /// Their dump has no committed entry before its newest one.
+    NothingCommitted,
+    /// A fault may have torn or corrupted them.
+    Damaged,
+    /// The operator restarted the cluster, which may discard committed entries.
+    Bootstrapped,
+    /// The copies of later crashes displaced theirs.
+    TooMany { kept: usize },
+    /// The run had reached its limit for copying.
+    TooLarge { bytes_max: u64 },
 }
 
 /// Where the protocol events of a node come from.
@@ -149,62 +72,31 @@ pub enum EventSource {
     Log,
 }
 
+impl EventSource {
+    fn scope(self) -> Scope {
+        if self == Self::Latest {
+            Scope::EveryRun
+        } else {
+            Scope::SomeRun
+        }
+    }
+}
+
+impl Omission {
+    /// Returns whether one of the two can stand for both in a report.
+    pub fn is_like(&self, other: &Self) -> bool {
+        if matches!(self, Self::CrashNotDumped { .. }) {
+            return self == other;
+        }
+        discriminant(self) == discriminant(other) && self.topic() == other.topic()
+    }
+}
+
 impl Obligation {
     /// Returns the obligation to reach a probe of the subject, as a plan lists it.
     pub fn required_probe(name: &str) -> (Self, Need) {
         let name = name.to_owned();
         (Self::Probe { name }, Need::Required)
-    }
-
-    /// Returns the topic under which `--accept-untested` waives it. Without a topic, it cannot be waived.
-    pub fn topic(&self) -> Option<Topic> {
-        match self {
-            Self::Node { .. }
-            | Self::FinalOperations
-            | Self::NewMemberServed
-            | Self::AfterRestart { .. }
-            | Self::Worker { .. }
-            | Self::ExitStatus { .. } => Some(Topic::Nodes),
-            Self::CompleteRun
-            | Self::Success
-            | Self::Workload { .. }
-            | Self::Operation { .. }
-            | Self::LargeValue
-            | Self::Concurrency
-            | Self::DataRead { .. }
-            | Self::ReplicaRead
-            | Self::AssertionsRead
-            | Self::Assertion { .. }
-            | Self::OutputProperty { .. }
-            | Self::Events
-            | Self::EventsCompared
-            | Self::EventGroups
-            | Self::EventPattern { .. }
-            | Self::NodeEvents { .. }
-            | Self::NodeEntries { .. }
-            | Self::EventProperty { .. } => Some(Topic::Operations),
-            Self::AnyFault
-            | Self::Fault { .. }
-            | Self::Progress { .. }
-            | Self::Timer { .. }
-            | Self::PowerFailure
-            | Self::Wipe
-            | Self::MemberAdded
-            | Self::MemberRemoved
-            | Self::Bootstrap
-            | Self::DiskWrites
-            | Self::Installation
-            | Self::Upgrade { .. } => Some(Topic::Faults),
-            Self::Leader => Some(Topic::Leaders),
-            Self::Controls { topic } | Self::Shards { topic } => Some(*topic),
-            Self::Runs { .. }
-            | Self::Seeds { .. }
-            | Self::Kept { .. }
-            | Self::Checker { .. }
-            | Self::ClusterProperty { .. }
-            | Self::Probe { .. }
-            | Self::WorkloadProbe { .. } => None,
-        }
     }
 
     /// Returns whether one sentence can name both obligations if they are open.
@@ -215,6 +107,9 @@ impl Obligation {
                 Self::NodeEntries { source: other_source, event: other_event, .. }
                     if (source, event) == (other_source, other_event)
             ),
+            Self::Node { workload, .. } => {
+                matches!(other, Self::Node { workload: same, .. } if same == workload)
+            }
             Self::ExitStatus { .. }
             | Self::Worker { .. }
             | Self::Assertion { .. }
@@ -234,6 +129,8 @@ pub enum Need {
     Listed,
     /// The report has a line `untested` for it.
     Reported,
+    /// The subject promises it. The ledger requires it, unless a few chosen runs have merely not drawn it.
+    Promised,
     /// The verdict is unknown.
     Required,
 }
@@ -256,9 +153,16 @@ pub enum Cause {
     Silent {
         node: String,
         since_us: Option<u64>,
+        /// True if it had served, and is no standby.
+        #[serde(default)]
+        has_stopped: bool,
         error: Option<String>,
         logs: String,
     },
+    /// A node only refused requests, while another served.
+    Standby,
+    /// Other runs met it, but this many did not.
+    MissedBy(u64),
     /// This many faults ended too early.
     TooShort { faults: u64, remedy: String },
     /// Every graceful stop ended in a kill.
@@ -297,6 +201,7 @@ pub struct Row {
     #[serde(flatten)]
     pub obligation: Obligation,
     pub need: Need,
+    scope: Scope,
     pub count: u64,
     #[serde(rename = "met")]
     is_met: bool,
@@ -308,6 +213,7 @@ impl Row {
     /// Returns a row that is met if its count is positive. There is no other way to meet an obligation.
     pub fn new(obligation: Obligation, need: Need, count: u64) -> Self {
         Self {
+            scope: obligation.scope(),
             obligation,
             need,
             count,
@@ -333,6 +239,10 @@ impl Row {
             },
             None => self,
         }
+    }
+
+    pub(crate) fn cause(&self) -> &Cause {
+        &self.cause
     }
 
     pub fn is_met(&self) -> bool {
@@ -388,6 +298,20 @@ impl Unmet {
     pub fn topic(&self) -> Option<Topic> {
         match self.cause {
             _ if self.need < Need::Required => None,
+            // No waiver excuses something that worked and then stopped.
+            Cause::Silent {
+                has_stopped: true, ..
+            } => None,
+            _ if matches!(
+                self.obligation(),
+                Obligation::NodeEntries {
+                    source: EventSource::Latest,
+                    ..
+                }
+            ) =>
+            {
+                None
+            }
             Cause::TriggerNotReached => Some(Topic::Faults),
             Cause::NotRecovered(_) => Some(Topic::Nodes),
             _ => self.obligation().topic(),
@@ -415,8 +339,8 @@ impl Counts {
             .map(|(obligation, count)| (obligation, *count))
     }
 
-    pub fn remove(&mut self, obligation: &Obligation) {
-        self.0.remove(obligation);
+    pub fn retain(&mut self, keeps: impl Fn(&Obligation) -> bool) {
+        self.0.retain(|obligation, _| keeps(obligation));
     }
 }
 

@@ -6,9 +6,9 @@ use std::fmt;
 
 use tribunal_checkers::properties::events::SkippedCheck;
 
-use super::{Cause, EventSource, Obligation, Unmet};
+use super::{Cause, EventSource, Need, Obligation, SkippedCrash, Unmet};
 use crate::run::coverage::outcomes;
-use crate::util::quantity::{counted, grouped};
+use crate::util::quantity::{counted, grouped, size};
 
 /// The most assertions or nodes that a sentence names.
 const NAMED_MAX: usize = 3;
@@ -34,12 +34,15 @@ impl fmt::Display for Unmet {
                 since_us,
                 error,
                 logs,
+                ..
             } => {
                 let when = since_us.map(|it| format!(" after second {}", it / 1_000_000));
                 let error = error.as_ref().map(|error| format!(" ({error})"));
                 let (when, error) = (when.unwrap_or_default(), error.unwrap_or_default());
                 format!("no client of {node} succeeded{when}{error}: {logs}")
             }
+            Cause::Standby => format!("{} only refused requests, as followers or standbys do", self.names()),
+            Cause::MissedBy(runs) => format!("in {}, {}", counted(*runs, "run"), self.missing()),
             Cause::TooShort { faults, remedy } => {
                 let faults = counted(*faults, &format!("`{}` fault", self.names()));
                 format!("{faults} ended before the other nodes made progress: {remedy}")
@@ -89,97 +92,9 @@ impl fmt::Display for Unmet {
 
 impl Unmet {
     /// Says what is missing.
-    #[expect(
-        clippy::too_many_lines,
-        reason = "it is a table with one sentence for each variant"
-    )]
     fn missing(&self) -> String {
-        let names = self.names();
-        match self.obligation() {
-            Obligation::Runs { .. } | Obligation::Seeds { .. } => format!("none of the {names} ran"),
-            Obligation::CompleteRun => "an accepted failure ended every run early: fix it, or leave out the faults that cause it".to_owned(),
-            Obligation::Kept { .. } => format!("the kept failure {names} did not run"),
-
-            Obligation::Node { .. } => {
-                format!("no client of {names} completed an operation: raise --time-limit, --rate or --ops")
-            }
-            Obligation::FinalOperations => {
-                "no operation succeeded after the faults: give the workload more operations, or final ones".to_owned()
-            }
-            Obligation::AfterRestart { .. } => format!("no {names} succeeded at a node after its restart: see the logs, or raise --time-limit"),
-            Obligation::ExitStatus { .. } => {
-                format!("the exit status of {names} was never seen, so a crash could go unnoticed: see its log")
-            }
-            Obligation::Worker { .. } => {
-                format!("{names} finished no job, unlike other workers: see the logs, or raise --rate")
-            }
-
-            Obligation::Success => "no operation succeeded".to_owned(),
-            Obligation::Workload { .. } => format!("workload {names} never ran: raise --runs or --budget"),
-            Obligation::Operation { workload, .. } if self.topic().is_some() => {
-                format!("no {names} succeeded, so workload {workload} proves nothing")
-            }
-            Obligation::Operation { .. } => format!("no {names} succeeded"),
-            Obligation::Concurrency => "no update overlapped another operation: raise --clients and --rate".to_owned(),
-            Obligation::DataRead { workload } => {
-                format!("no read of workload {workload} returned data: check that writes take effect")
-            }
-            Obligation::ReplicaRead => {
-                "no replica returned new data in the second half of a run: if it only lags, lower --rate and raise --time-limit".to_owned()
-            }
-            Obligation::LargeValue => {
-                "no large value was read back: only a search writes them, so run a longer one, or lower `value_bytes_max`".to_owned()
-            }
-            Obligation::Checker { .. } => format!("`{names}` judged no run: see its log"),
-            Obligation::AssertionsRead => {
-                "the assertions of the programs were not read: see assertions.log".to_owned()
-            }
-            Obligation::Assertion { .. } => format!("{names} never held: run longer, or with other faults"),
-            Obligation::OutputProperty { .. } => {
-                format!("“{names}” never had anything to check: correct it in [output], or run longer")
-            }
-            Obligation::ClusterProperty { .. } => format!("no run exercised {names}"),
-            Obligation::Probe { .. } => format!("no run reached {names}"),
-            Obligation::WorkloadProbe { workload, name } => format!("no run of {workload} reached “{name}”"),
-
-            Obligation::Events => "the protocol events were not read".to_owned(),
-            Obligation::EventGroups => "no consensus group was checked".to_owned(),
-            Obligation::EventPattern { regex } => {
-                format!("no line matched the pattern '{regex}': check it, and the log level")
-            }
-            Obligation::EventsCompared => {
-                "the events of one node cannot be compared: supply those of all nodes".to_owned()
-            }
-            Obligation::NodeEvents { .. } => format!("there are no events of {names}"),
-            Obligation::NodeEntries { source, event, .. } => unreported(&names, *source, event.as_deref()),
-            Obligation::EventProperty { .. } => {
-                format!("“{names}” never had anything to check: report its events, or run longer")
-            }
-
-            Obligation::AnyFault => {
-                "faults were requested, but none was injected: run more seeds or longer runs, or set faults to `none`".to_owned()
-            }
-            Obligation::Fault { .. } => format!("no `{names}` fault was injected"),
-            Obligation::Progress { .. } => format!("no node made progress during a `{names}` fault"),
-            Obligation::Timer { .. } => format!("no fault outlasted the timer of {names} (timers_ms): that needs a search in virtual time with crashes, pauses or partitions, and no --time-limit, last_ms or schedule"),
-            Obligation::PowerFailure => "no node lost power: run more seeds or longer runs".to_owned(),
-            Obligation::Wipe => "no disk was wiped: run more seeds or longer runs".to_owned(),
-            Obligation::Installation => {
-                "no power failure met the unsynced files of the first start: run more seeds, such as 1, 4 and 7".to_owned()
-            }
-            Obligation::DiskWrites => {
-                "power failures tested nothing, because no node wrote to its folder: keep the data in {data}".to_owned()
-            }
-            Obligation::Upgrade { .. } => format!("no run upgraded {names}: run more seeds or longer runs"),
-            Obligation::MemberAdded => "no request to add a member took effect: see membership.log, or run more seeds".to_owned(),
-            Obligation::NewMemberServed => "no added member was seen to work: see its log, or raise last_ms in [faults]".to_owned(),
-            Obligation::MemberRemoved => "no request to remove a member took effect: see membership.log, or run more seeds".to_owned(),
-            Obligation::Bootstrap => "[bootstrap] never ran, because no majority was lost: use `--faults kill:all`".to_owned(),
-            Obligation::Leader => "faults were aimed at the leader, but no leader was known".to_owned(),
-
-            Obligation::Controls { .. } => "the test missed a planted bug".to_owned(),
-            Obligation::Shards { topic } => format!("a shard was accepted with untested {topic}"),
-        }
+        self.obligation()
+            .sentence(&self.names(), self.need == Need::Required)
     }
 
     /// Names what the obligations are about: `n2, n3`.
@@ -194,7 +109,34 @@ impl Unmet {
     }
 }
 
-fn unreported(nodes: &str, source: EventSource, event: Option<&str>) -> String {
+impl fmt::Display for SkippedCrash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let reason = match *self {
+            Self::OutsideData => "only files in {data} on this machine can be copied",
+            Self::Unreadable => "it failed, or its events could not be read",
+            Self::NothingCommitted => "it had no committed entries to compare",
+            Self::Damaged => "a fault may have torn or corrupted the files",
+            Self::Bootstrapped => "[bootstrap] ran, and may discard committed entries",
+            Self::TooMany { kept } => &format!("a run keeps only its last {kept}"),
+            Self::TooLarge { bytes_max } => &format!("a run copies at most {}", size(bytes_max)),
+        };
+        f.write_str(reason)
+    }
+}
+
+pub(super) fn not_recovered(node: Option<&str>, error: &str, has_never_worked: bool) -> String {
+    if has_never_worked {
+        return format!(
+            "did not succeed once in a whole run ({error}): check the client, which must answer `fail` if the subject lacks this operation"
+        );
+    }
+    let place = node.map_or(String::new(), |node| format!(" at {node}"));
+    format!(
+        "did not succeed{place} at the end of the run ({error}): if recovery takes longer, raise faults.recovery_ms"
+    )
+}
+
+pub(super) fn unreported(nodes: &str, source: EventSource, event: Option<&str>) -> String {
     let event = event.map_or("event".to_owned(), |name| format!("`{name}`"));
     match source {
         EventSource::Output | EventSource::Log => {
@@ -211,9 +153,7 @@ fn unreported(nodes: &str, source: EventSource, event: Option<&str>) -> String {
             )
         }
         EventSource::Latest => {
-            format!(
-                "the events of {nodes} end far behind those of other nodes: see the logs, or raise faults.settle_ms"
-            )
+            format!("the events of {nodes} end far behind those of other nodes: see the logs")
         }
         EventSource::Dump => {
             format!(

@@ -61,6 +61,10 @@ pub struct NodeCoverage {
     /// The error of the last operation that did not succeed.
     #[serde(default, skip_serializing_if = "Value::is_nil")]
     pub(crate) error: Value,
+    /// True if it refused all operations after the faults, as a follower does while its leader serves.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_standby: bool,
     /// The run that shows best that the node does not answer, if there is one.
     #[serde(skip)]
     pub(crate) silence: Option<Silence>,
@@ -70,6 +74,8 @@ pub struct NodeCoverage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Silence {
     pub(crate) is_final: bool,
+    /// True if it had served in that run, and is no standby.
+    pub(crate) has_stopped: bool,
     pub(crate) seed: u64,
     /// When the last successful operation ended there, if there was one.
     pub(crate) since_us: Option<u64>,
@@ -89,24 +95,29 @@ pub struct FaultCoverage {
 impl Coverage {
     /// Adds the run of a seed.
     pub(crate) fn add(&mut self, seed: u64, run: &Self) {
+        let serving = run.nodes.values().filter(|it| it.last.ok > 0).count();
         for (node, more) in &run.nodes {
             let node = self.nodes.entry(*node).or_default();
             node.all += more.all;
             node.last += more.last;
+            node.is_standby |= more.is_standby;
             node.error.clone_from(&more.error);
 
             let is_final = more.last.total() > 0;
             // A node counts as silent if none of its clients succeeded after the faults, however well it did before. If
             // there were no final operations, the whole run counts.
             let asked = if is_final { more.last } else { more.all };
-            let silence = (asked.ok == 0).then_some(Silence {
+            let silence = (asked.ok == 0 && !more.is_standby).then_some(Silence {
+                // If exactly one node serves, it may have taken over.
+                has_stopped: is_final && more.all.ok > 0 && serving != 1,
                 is_final,
                 seed,
                 since_us: more.succeeded_us,
             });
             let silences = node.silence.into_iter().chain(silence);
             // Seeds end in any order, so the lowest one is reported.
-            node.silence = silences.min_by_key(|silence| (!silence.is_final, silence.seed));
+            node.silence = silences
+                .min_by_key(|silence| (!silence.has_stopped, !silence.is_final, silence.seed));
         }
 
         for (function, more) in &run.operations {
@@ -129,7 +140,7 @@ impl Coverage {
     pub fn unrecovered_nodes(&self) -> impl Iterator<Item = (&NodeId, &NodeCoverage)> {
         self.nodes
             .iter()
-            .filter(|(_, node)| node.last.total() > 0 && node.last.ok == 0)
+            .filter(|(_, node)| node.last.total() > 0 && node.last.ok == 0 && !node.is_standby)
     }
 
     /// Subtracts faults that hit nothing, by kind.

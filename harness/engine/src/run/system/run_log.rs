@@ -182,21 +182,20 @@ impl RunLog {
         &self.faults
     }
 
-    /// Returns the events, faults and holds without a period after the faults, in microseconds. Later events move up.
+    /// Returns the faults, the holds, the events until all was healed, and some later ones, which move up by `delay_us`.
     #[doc(hidden)]
     #[must_use]
-    pub fn without(&self, period_us: &Range<u64>) -> Self {
-        let time_us = |event: &EventRecord| event.time_ns.unwrap_or_default() / 1_000;
-        let kept = self
-            .events
-            .iter()
-            .filter(|it| !period_us.contains(&time_us(it)));
-        let mut events: Vec<_> = kept.cloned().collect();
-        for event in events.iter_mut().filter(|it| time_us(it) >= period_us.end) {
-            event.time_ns = event
-                .time_ns
-                .map(|it| it - 1_000 * (period_us.end - period_us.start));
-        }
+    pub fn with_finals(
+        &self,
+        healed_after: Option<usize>,
+        finals: Range<usize>,
+        delay_us: u64,
+    ) -> Self {
+        let mut events = self.events[..healed_after.unwrap_or(self.events.len())].to_vec();
+        events.extend(self.events[finals].iter().map(|event| EventRecord {
+            time_ns: event.time_ns.map(|it| it.saturating_sub(1_000 * delay_us)),
+            ..event.clone()
+        }));
 
         Self {
             events,

@@ -124,8 +124,12 @@ impl AuditPlan {
             return self.clone().run_inner(&run);
         }
 
-        let serialized = self.for_worlds().into_json(&resolved.command)?;
-        match self {
+        let mut plan = self.clone();
+        if let Self::File(args) = &mut plan {
+            args.note_accepted_failures();
+        }
+        let serialized = plan.for_worlds().into_json(&resolved.command)?;
+        match plan {
             Self::File(args) => args.run(&serialized, resolved),
             Self::Maelstrom(args) => args.run(&serialized, resolved),
         }

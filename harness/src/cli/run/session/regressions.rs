@@ -103,6 +103,16 @@ impl Regressions {
         Ok(Self { path, kept, others })
     }
 
+    /// Returns whether that file has an accepted failure of any test.
+    pub(crate) fn accept_any(answer: &AnswerArgs, folder: &Path) -> bool {
+        let path = answer
+            .regressions
+            .file
+            .clone()
+            .unwrap_or(folder.join(file::NAME));
+        file::read(&path).is_ok_and(|entries| entries.iter().any(|it| it.accepted.is_some()))
+    }
+
     /// Takes over the entries of subject files that no longer exist, because the one in `folder` may be their new name.
     pub(crate) fn adopt_orphans(&mut self, folder: &Path) {
         // A file that serves several folders may name subjects that are in neither.

@@ -2,6 +2,7 @@
 
 mod campaigns;
 mod fixes;
+mod recovery;
 
 use tribunal_protocols::draw::{Domain, Draw};
 

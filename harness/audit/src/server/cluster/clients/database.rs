@@ -113,7 +113,7 @@ impl Clients {
 
 /// Ends a run whose database has stopped working, once its time is over. The final reads could take minutes.
 pub(super) fn check_outage(run: &mut RunContext, error: &Value) {
-    if !run.plan.settings.tables.is_running_database || !run.recovery.lock().has_begun() {
+    if !run.plan.settings.tables.is_running_database || !run.recovery.has_begun() {
         return;
     }
 

@@ -109,6 +109,7 @@ impl Clients {
         let request = request_line(run, invocation.process, call);
         let client = &mut self.threads[thread];
         client.in_flight = Some(invocation);
+        client.faults_at_call = run.log.injected().len();
         client.untaken_ns = Some(run.log.now_ns.unwrap_or_default());
         (client.ended_nodes_at_call, client.postponed) = (nodes.ended_count(), None);
         if call.function == CRASH {
@@ -187,18 +188,23 @@ impl Clients {
 
         let node = self.node_of(run, thread);
         let is_timeout = std::mem::take(&mut self.threads[thread].has_timed_out);
+        let faults = run.log.injected().len();
+        let ended = Ended {
+            thread,
+            node,
+            call,
+            kind,
+            value: value.clone(),
+            is_timeout,
+            at_us: run.now_us(),
+            faults,
+            spans_fault: faults != self.threads[thread].faults_at_call,
+        };
         if run.has_begun {
-            run.recovery.lock().record(&Ended {
-                node,
-                call: &call,
-                kind,
-                value: &value,
-                is_timeout,
-                at_us: run.now_us(),
-                faults: run.log.injected().len(),
-            });
+            run.count_update_of_new_member(&ended);
+            run.recovery.record(ended);
         } else {
-            run.recovery.lock().note_served(node, kind);
+            run.recovery.operations.record_setup(&ended);
         }
         self.threads[thread].has_failed = kind != Kind::Ok;
         if kind != Kind::Ok {

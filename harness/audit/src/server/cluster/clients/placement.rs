@@ -25,13 +25,9 @@ impl Clients {
             .collect()
     }
 
-    /// Moves all clients to nodes that are certainly members. Returns the node of each.
-    pub(crate) fn move_to_members(&mut self, run: &mut RunContext, nodes: &Nodes) -> Vec<NodeId> {
-        let threads = 0..run.plan.clients();
-        threads
-            .clone()
-            .for_each(|thread| self.place(run, nodes, thread, true));
-        threads.map(|thread| self.node_of(run, thread)).collect()
+    /// Moves all clients to nodes that are certainly members.
+    pub(crate) fn move_to_members(&mut self, run: &mut RunContext, nodes: &Nodes) {
+        (0..run.plan.clients()).for_each(|thread| self.place(run, nodes, thread, true));
     }
 
     /// Moves an idle client if that is due. If `is_forced`, it goes to a member in any case.

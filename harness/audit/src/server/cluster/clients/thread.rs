@@ -45,8 +45,9 @@ pub(crate) struct ClientThread {
     pub(crate) began: Option<Instant>,
     pub(crate) has_answered: bool,
     pub(crate) in_flight: Option<Invocation>,
-    /// The number of node processes that had ended when that operation was sent.
+    /// The number of node processes that had ended when that operation was sent, and the number of faults.
     pub(crate) ended_nodes_at_call: u64,
+    pub(crate) faults_at_call: usize,
     /// True if the audit has stopped waiting for it.
     pub(crate) has_timed_out: bool,
     /// The request for that operation, while the client repeats an earlier one for a self-test.

@@ -2,12 +2,13 @@
 
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::Members;
-use tribunal_histories::{NodeId, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::RunContext;
 use super::roster::Roster;
 use crate::config::settings::Settings;
 use crate::config::tables::membership::Start;
+use crate::server::recovery::Ended;
 
 /// All sets are empty without `[membership]`.
 #[derive(Default)]
@@ -23,6 +24,8 @@ pub(crate) struct Membership {
     pub(crate) joining: NodeSet,
     /// Nodes whose data directories may be empty.
     pub(crate) empty: NodeSet,
+    /// The spares that were to be added only after the final operations.
+    pub(crate) probed: NodeSet,
     /// True once the members for the final operations are fixed.
     pub(crate) is_final: bool,
 }
@@ -71,7 +74,7 @@ impl Membership {
 
     /// Returns the nodes that need not have any data or events at the end of a run.
     pub(crate) fn unused(&self) -> NodeSet {
-        self.empty.and(self.outside())
+        self.empty.and(self.outside()).or(self.probed)
     }
 
     /// Returns whether a node may exit with an error, because it is not a member or may think so.
@@ -93,6 +96,31 @@ impl Membership {
 }
 
 impl RunContext {
+    /// Requires added members to accept updates, if the others all do.
+    pub(crate) fn count_update_of_new_member(&mut self, ended: &Ended) {
+        let (membership, operations) = (&self.membership, &self.recovery.operations);
+        let is_new = membership
+            .added
+            .and(membership.roster.members)
+            .contains(ended.node);
+        let is_update = self
+            .plan
+            .declarations()
+            .of(ended.call.function)
+            .is_update(&ended.call.value);
+        if is_new
+            && is_update
+            && !operations
+                .sharing(operations.kind_of(&ended.call))
+                .is_empty()
+        {
+            self.evidence.counts.add(
+                Obligation::NewMemberUpdated,
+                u64::from(ended.kind == Kind::Ok),
+            );
+        }
+    }
+
     /// Records that a node acts as a member: it has served a client, or else only listed the members.
     pub(crate) fn note_joined(&mut self, node: NodeId, has_served: bool) {
         let membership = &mut self.membership;

@@ -28,7 +28,8 @@ use crate::server::controls::{Control, Trial};
 use crate::server::crash::Crash;
 use crate::server::failure::{failed, failed_with_log};
 use crate::server::plan::{Plan, RunProfile};
-use crate::server::recovery::SharedRecovery;
+use crate::server::recovery::RecoveryRecord;
+use crate::server::recovery::operations::Operations;
 use crate::server::violations::{Phase, Violation, Violations, assertion_name};
 
 pub(crate) struct RunContext {
@@ -55,7 +56,7 @@ pub(crate) struct RunContext {
     pub(super) is_over: Arc<AtomicBool>,
 
     pub(super) log: RunLog,
-    pub(super) recovery: SharedRecovery,
+    pub(super) recovery: RecoveryRecord,
     pub(super) violations: Violations,
     pub(super) evidence: Evidence,
     /// The number of faults without any effect, by name.
@@ -144,7 +145,10 @@ impl RunContext {
             is_scripted: false,
             is_over: Arc::default(),
             log: RunLog::new(false),
-            recovery: SharedRecovery::new(plan.client_nodes(), plan.declarations()),
+            recovery: RecoveryRecord {
+                operations: Operations::new(plan.declarations(), plan.has_own_workload()),
+                ..RecoveryRecord::default()
+            },
             violations: Violations::default(),
             evidence: Evidence::default(),
             idle_faults: BTreeMap::new(),
@@ -167,12 +171,6 @@ impl RunContext {
     /// Returns the time of events that are read now. The clock of a run only starts with its workload.
     pub(super) fn event_time(&self) -> u64 {
         if self.has_begun { self.now_us() } else { 0 }
-    }
-
-    /// Returns when the system got its last work: at the end of the faults, or of the probes.
-    pub(super) fn quiet_since_us(&self) -> u64 {
-        let probed_us = self.recovery.lock().probing_us.end;
-        self.log.healed_us().max(probed_us)
     }
 
     pub(super) fn is_planted(&self, control: Control) -> bool {

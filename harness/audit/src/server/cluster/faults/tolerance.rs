@@ -171,7 +171,11 @@ fn tolerated_change(
 }
 
 /// Reduces a change to the nodes for which it makes sense, and adapts it to the data that they may come back with.
-fn possible_change(run: &RunContext, kind: MemberChange, nodes: NodeSet) -> Option<Fault> {
+pub(super) fn possible_change(
+    run: &RunContext,
+    kind: MemberChange,
+    nodes: NodeSet,
+) -> Option<Fault> {
     let (table, membership) = (
         run.plan.settings.tables.membership.as_ref()?,
         &run.membership,

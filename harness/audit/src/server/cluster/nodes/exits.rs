@@ -78,7 +78,7 @@ impl Nodes {
                 output_since(&server.start.log, server.log_start),
             )
         };
-        let period = match (run.has_begun, run.recovery.lock().has_begun()) {
+        let period = match (run.has_begun, run.recovery.has_begun()) {
             (false, _) => Period::Setup,
             (true, false) => Period::Faults,
             (true, true) => Period::Recovery,

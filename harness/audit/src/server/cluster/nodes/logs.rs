@@ -1,9 +1,9 @@
 //! Follows the nodes' logs, for protocol events and for the properties in `[output]`.
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
-use tribunal_checkers::properties::events::EventChecker;
-use tribunal_engine::judge::history_of;
+use tribunal_checkers::properties::events::{EventChecker, ReplicaPosition};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{log_writes, watch_log};
 
@@ -12,9 +12,9 @@ use crate::Time;
 use crate::events::EventTail;
 use crate::platform::hosts::host_of_node;
 use crate::server::cluster::context::RunContext;
-use crate::server::keyed::{Output, at_least_once};
-use crate::server::logs::lines::Life;
+use crate::server::logs::lines::{Life, Line};
 use crate::server::plan::Plan;
+use crate::server::recovery::replicas::replicated_groups;
 
 /// Prepares to read the protocol events in the nodes' output.
 pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
@@ -86,23 +86,28 @@ impl Nodes {
         }
     }
 
-    /// Returns whether all properties are of the kind `at_least_once`, and hold.
-    pub(crate) fn is_output_decided(&mut self, run: &RunContext) -> bool {
-        let settings = &run.plan.settings;
-        let properties = &settings.output.at_least_once;
-        let all = settings.tables.output.names().count() + settings.output.sometimes.len();
-        if properties.is_empty() || properties.len() < all {
-            return false;
-        }
-
+    /// Returns the complete lines that the nodes have printed so far.
+    pub(crate) fn lines(&mut self, run: &RunContext) -> Vec<Line> {
         self.log_lengths.note(run.now_us());
-        let (lines, _) = self.log_lengths.lines();
-        let output = Output::new(&settings.output, &lines, &[]);
-        let history = history_of(run.log.events().to_vec());
-        properties.iter().all(|it| {
-            at_least_once::check(it, &output, &history, None)
-                .objection
-                .is_none()
-        })
+        self.log_lengths.lines().0
+    }
+
+    /// Reads the newest protocol events, and returns how far each replica has come.
+    pub(crate) fn poll_replicas(&mut self, run: &RunContext) -> Vec<ReplicaPosition> {
+        self.events.poll(run.event_time());
+        run.is_over
+            .fetch_or(self.events.is_violated(), Ordering::Relaxed);
+        self.events.replicas()
+    }
+
+    /// Records who leads and who follows before a fault.
+    pub(crate) fn note_roles(&self, run: &mut RunContext) {
+        run.recovery.leaders = run
+            .recovery
+            .leaders
+            .or(self.leaders(run).into_iter().collect());
+        run.recovery
+            .replicated_groups
+            .get_or_insert_with(|| replicated_groups(&self.events.replicas()));
     }
 }

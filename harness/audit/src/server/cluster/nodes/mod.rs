@@ -21,7 +21,7 @@ use std::time::Instant;
 
 use tribunal_engine::judge::evidence::{Effect, Omission};
 use tribunal_engine::run::coverage::Coverage;
-use tribunal_histories::NodeId;
+use tribunal_histories::{NodeId, NodeSet};
 
 use self::damage::Damage;
 use self::disks::Disks;
@@ -35,7 +35,7 @@ use crate::platform::process::clock::{ClockBackend, ClockState};
 use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::has_ended_child;
 use crate::server::assertions::{Channels, Received};
-use crate::server::crash_copies::CrashCopies;
+use crate::server::crash_copies::{CrashCopies, Source};
 use crate::server::ended_run::NodeEnds;
 use crate::server::failure::failed;
 use crate::server::logs::lines::LogLengths;
@@ -141,6 +141,17 @@ impl Nodes {
 
     pub(super) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         NodeId::all(self.servers.len())
+    }
+
+    pub(super) fn upgraded(&self, run: &RunContext) -> NodeSet {
+        self.ids()
+            .filter(|node| self.ends_of(run, *node).upgrades > 0)
+            .collect()
+    }
+
+    /// Returns the files that the dump of a node reads, if they can be copied.
+    pub(super) fn dumped_files(&self, run: &RunContext, node: NodeId) -> Option<Source> {
+        self.disks.dumped_files(run, &self[node])
     }
 
     /// Prepares disks and logs for the workload, and restarts the clock of the run.

@@ -183,6 +183,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SOURCE", hide = true)]
     without_evidence: Option<EvidenceSource>,
 
+    /// Set from the regression file, which worlds do not read.
+    #[arg(skip)]
+    #[serde(default)]
+    has_accepted_failures: bool,
+
     /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
     #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]

@@ -427,6 +427,7 @@ impl Args {
                     without: self.without.clone(),
                 },
                 without_evidence: self.without_evidence,
+                has_accepted_failures: self.has_accepted_failures,
                 first: Default::default(),
                 omissions: omissions.clone(),
                 trial: None,

@@ -136,6 +136,13 @@ impl Args {
         session.run(&erased(&plans), &what, &self.seeds, &options)
     }
 
+    /// Records whether any failure is accepted. The audit itself reports a file that cannot be read.
+    pub(crate) fn note_accepted_failures(&mut self) {
+        let folder = self.file.parent().filter(|_| self.file.is_file());
+        self.has_accepted_failures =
+            Regressions::accept_any(&self.answer, folder.unwrap_or(Path::new("")));
+    }
+
     /// Reads the kept failures, which are beside the subject file, or in the working directory for a built-in server.
     fn regressions(&self) -> Result<Regressions, Failure> {
         let subject_file = self

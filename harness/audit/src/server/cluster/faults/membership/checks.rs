@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Effect;
+use tribunal_engine::plan::nemesis::MemberChange;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::requests::LOG;
@@ -14,9 +15,20 @@ use crate::ending::invalid;
 use crate::platform::process::program::TICK;
 use crate::server::cluster::clients::Clients;
 use crate::server::cluster::context::RunContext;
+use crate::server::cluster::context::roster::Change;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
+use crate::server::cluster::faults::tolerance::possible_change;
 use crate::server::cluster::nodes::Nodes;
+use crate::server::cluster::recovery::patience;
+use crate::server::recovery::progress::{Step, Watch};
+use crate::server::recovery::{Blame, Part, Stall, Work};
 use crate::server::violations::{MEMBERS, Violation};
+
+/// The time for which a wait repeats its requests without further pauses.
+const EAGER_US: u64 = 15_000_000;
+
+/// The time between two polls of the nodes during such a pause.
+const REST_TICK: Duration = Duration::from_millis(100);
 
 impl Operator {
     /// Returns a member whose last list is not that of the majority, and that list.
@@ -32,28 +44,85 @@ impl Operator {
             && self.lists.agreed == Some(run.membership.roster.members)
     }
 
-    /// Waits until all changes are decided, and a new list agrees with them. Returns false if it never does.
+    /// Returns the work that is left until all changes are decided, and all members list the result.
+    fn pending(&self, run: &RunContext) -> Option<Work> {
+        let (roster, lists) = (&run.membership.roster, &self.lists);
+        let (part, nodes, blame, detail) = if !self.is_confirmed(run) {
+            let has_added = run.evidence.effect(Effect::MembersAdded) > Some(0);
+            // Any other answer may be a refusal that the file does not list as `definite`.
+            let is_due = |it: &Change| {
+                it.was_accepted || has_added && it.kind.is_addition() && it.may_have_happened()
+            };
+            let blame =
+                Blame::certain_if(lists.agreed.is_some() && roster.changes.iter().any(is_due));
+            let listed = lists
+                .agreed
+                .map_or("no majority agrees on a list".to_owned(), |it| {
+                    format!("the cluster lists {it}")
+                });
+            let detail = format!("the members should be {}, but {listed}", roster.expected());
+            (Part::MemberChange, roster.changing(), blame, detail)
+        } else if let Some((node, listed)) = self.dissenter(run) {
+            (
+                Part::MemberList,
+                NodeSet::of(node),
+                Blame::Certain,
+                format!("{listed} instead of {}", roster.members),
+            )
+        } else if !run.membership.joining.is_empty() || !lists.in_flight.is_empty() {
+            (
+                Part::MemberList,
+                NodeSet::EMPTY,
+                Blame::Deferred,
+                String::new(),
+            )
+        } else {
+            return None;
+        };
+        Some(Work {
+            detail: Some(detail),
+            ..Work::new(part, nodes, blame)
+        })
+    }
+
+    /// Waits until all changes are decided, and a new list agrees with them. Returns the stall if that never happens.
     fn await_members(
         &mut self,
         run: &mut RunContext,
         nodes: &mut Nodes,
         clients: &mut Clients,
         table: &MembershipTable,
-        limit: Duration,
+        limit_us: u64,
         stop: &dyn Fn() -> bool,
-    ) -> bool {
-        let deadline = Instant::now() + limit;
+    ) -> Option<Stall> {
+        let began_us = run.now_us();
+        let mut watch = Watch::new(began_us, limit_us);
         self.lists = Lists::default();
 
         while !stop() && run.failure.is_none() && !run.is_over.load(Ordering::Relaxed) {
-            let have_all_agreed = run.membership.joining.is_empty()
-                && self.lists.in_flight.is_empty()
-                && self.dissenter(run).is_none();
-            if self.is_confirmed(run) && have_all_agreed {
+            let now_us = run.now_us();
+            let pause_us = match watch.observe(now_us, now_us, &[self.pending(run)?]) {
+                Step::End(mut stalls) => {
+                    fail_refused_changes(run, nodes, clients, table);
+                    let work = self.pending(run).filter(|it| it.blame != Blame::Deferred)?;
+                    return Some(Stall {
+                        work,
+                        ..stalls.pop()?
+                    });
+                }
+                Step::Wait { pause_us, .. } => pause_us,
+            };
+            if run.has_begun && patience::should_give_up(run, nodes) {
                 break;
             }
-            if Instant::now() >= deadline {
-                return self.give_up_on_members(run, nodes, clients, table);
+
+            // Each request may start a program, so a long wait makes few of them.
+            let is_resting = now_us >= began_us + EAGER_US
+                && self.requests.is_empty()
+                && self.lists.in_flight.is_empty();
+            while is_resting && run.now_us() < now_us + pause_us && !stop() {
+                std::thread::sleep(REST_TICK);
+                nodes.poll(run);
             }
 
             if run.membership.roster.changing().is_empty() || self.lists.agreed.is_none() {
@@ -64,35 +133,7 @@ impl Operator {
             nodes.poll(run);
             self.poll(run, nodes, clients);
         }
-        true
-    }
-
-    /// Fails the changes that were only refused. Returns whether the list of a majority is then as expected.
-    fn give_up_on_members(
-        &mut self,
-        run: &mut RunContext,
-        nodes: &mut Nodes,
-        clients: &mut Clients,
-        table: &MembershipTable,
-    ) -> bool {
-        let changes = &mut run.membership.roster.changes;
-        changes.retain(|it| it.began_us.is_some());
-        for refused in
-            Vec::from_iter(changes.extract_if(.., |it| it.attempts > 0 && !it.may_have_happened()))
-        {
-            record_failure(run, nodes, clients, table, refused);
-        }
-
-        let is_confirmed = self.is_confirmed(run);
-        if let Some((node, listed)) = self.dissenter(run)
-            && is_confirmed
-            && run.has_begun
-        {
-            let (node, listed) = (run.plan.settings.label(node), listed.to_string());
-            run.evidence
-                .omit(Omission::MemberDisagrees { node, listed });
-        }
-        is_confirmed
+        None
     }
 
     /// Aborts the run unless the cluster lists its first members, and gives the clients of spares to these.
@@ -108,7 +149,11 @@ impl Operator {
             return;
         };
 
-        if !self.await_members(run, nodes, clients, table, settings.health_timeout(), stop) {
+        let limit_us = settings.health_timeout().as_micros() as u64;
+        if self
+            .await_members(run, nodes, clients, table, limit_us, stop)
+            .is_some_and(|it| it.work.part == Part::MemberChange)
+        {
             let lists = &self.lists;
             let shown = match (lists.agreed, lists.answers.last()) {
                 (Some(listed), _) => format!("it shows {listed}"),
@@ -141,20 +186,70 @@ impl Operator {
         };
 
         run.membership.roster.healed_us = Some(run.now_us());
-        if !self.await_members(run, nodes, clients, table, settings.decision_wait(), stop)
+        if let Some(stall) =
+            self.await_members(run, nodes, clients, table, limit_us(run, nodes), stop)
             && fault_for_operator(run, nodes).is_none()
         {
             self.report_failed_starts(run, nodes);
-            self.report_unconfirmed(run);
+            self.report_unconfirmed(run, stall);
         }
         for node in std::mem::take(&mut self.lingering).into_keys() {
             stop_spare(run, nodes, node);
         }
 
-        let client_nodes = clients.move_to_members(run, nodes);
-        run.recovery
-            .lock()
-            .follow(client_nodes, run.membership.added);
+        // Added members must serve like those that already have.
+        clients.move_to_members(run, nodes);
+        let served = &mut run.recovery.operations.served;
+        if !served.is_empty() {
+            *served = served.or(run.membership.added);
+        }
+
+        run.membership.is_final = true;
+        self.lists = Lists::default();
+        self.requests.clear();
+    }
+
+    /// Requests further changes until one happens. A cluster may refuse some, such as the removal of its leader.
+    pub(crate) fn probe(
+        &mut self,
+        run: &mut RunContext,
+        nodes: &mut Nodes,
+        clients: &mut Clients,
+        stop: &dyn Fn() -> bool,
+    ) {
+        let settings = Arc::clone(&run.plan.settings);
+        let Some(table) = &settings.tables.membership else {
+            return;
+        };
+        let (members, limit_us) = (run.membership.roster.members, limit_us(run, nodes));
+        let mut watch = Watch::new(run.now_us(), limit_us);
+        run.membership.is_final = false;
+
+        for (kind, node) in repeatable_changes(run).into_iter().cycle() {
+            let (began_us, change) = (run.now_us(), kind.at(NodeSet::of(node)));
+            clients.log(run).record(&change);
+            run.membership.roster.push(kind, node);
+            run.membership.probed = run.membership.probed.or(NodeSet::of(node).without(members));
+            if let Some(stall) = self.await_members(run, nodes, clients, table, limit_us, stop) {
+                run.recovery.stalls.push(stall);
+                break;
+            }
+            let roster = &run.membership.roster;
+            if roster.members != members || !roster.changes.is_empty() || run.recovery.is_abandoned
+            {
+                break;
+            }
+
+            let detail = Some(format!("it kept refusing to {change}"));
+            let work = Work {
+                detail,
+                ..Work::new(Part::MemberChange, NodeSet::EMPTY, Blame::Certain)
+            };
+            if let Step::End(stalls) = watch.observe(began_us, run.now_us(), &[work]) {
+                run.recovery.stalls.extend(stalls);
+                break;
+            }
+        }
 
         run.membership.is_final = true;
         self.lists = Lists::default();
@@ -178,14 +273,10 @@ impl Operator {
         }
     }
 
-    fn report_unconfirmed(&self, run: &mut RunContext) {
+    fn report_unconfirmed(&self, run: &mut RunContext, stall: Stall) {
         let (lists, roster) = (&self.lists, &run.membership.roster);
         let Some(listed) = lists.agreed.filter(|it| roster.is_rollback(*it)) else {
-            return run.evidence.omit(Omission::MembersUnconfirmed {
-                expected: roster.expected().to_string(),
-                listed: lists.agreed.map(|it| it.to_string()),
-                seed: None,
-            });
+            return run.recovery.stalls.push(stall);
         };
 
         let sentences = vec![
@@ -206,4 +297,50 @@ impl Operator {
             },
         );
     }
+}
+
+/// Returns the time within which a change must be decided after the faults.
+fn limit_us(run: &RunContext, nodes: &Nodes) -> u64 {
+    if patience::can_prove_stall(run) && fault_for_operator(run, nodes).is_none() {
+        patience::limit_us(run)
+    } else {
+        run.plan.settings.decision_wait().as_micros() as u64
+    }
+}
+
+/// Fails the changes that were only refused, and drops those that have not begun.
+fn fail_refused_changes(
+    run: &mut RunContext,
+    nodes: &mut Nodes,
+    clients: &mut Clients,
+    table: &MembershipTable,
+) {
+    let changes = &mut run.membership.roster.changes;
+    changes.retain(|it| it.began_us.is_some());
+    for refused in
+        Vec::from_iter(changes.extract_if(.., |it| it.attempts > 0 && !it.may_have_happened()))
+    {
+        record_failure(run, nodes, clients, table, refused);
+    }
+}
+
+/// Lists the changes of one node that are possible now, of the kinds that have worked in this run.
+fn repeatable_changes(run: &RunContext) -> Vec<(MemberChange, NodeId)> {
+    let kinds = [
+        (MemberChange::AddEmpty, Effect::MembersAdded),
+        (MemberChange::Remove, Effect::MembersRemoved),
+    ];
+    let worked = kinds
+        .into_iter()
+        .filter(|it| run.evidence.effect(it.1) > Some(0));
+    let changes = worked.flat_map(|(kind, _)| {
+        let possible = move |node| {
+            Some((
+                possible_change(run, kind, NodeSet::of(node))?.member_change()?,
+                node,
+            ))
+        };
+        run.membership.pool.iter().filter_map(possible)
+    });
+    changes.collect()
 }

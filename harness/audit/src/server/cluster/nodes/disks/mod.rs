@@ -141,7 +141,7 @@ impl Disks {
     }
 
     /// Returns the files that the dump of a node reads, if they are in its folder on this machine.
-    fn dumped_files(&self, run: &RunContext, server: &ServerNode) -> Option<Source> {
+    pub(super) fn dumped_files(&self, run: &RunContext, server: &ServerNode) -> Option<Source> {
         let node = server.id;
         let template = dumped_folder(&run.plan.settings.tables)?;
         if server.start.remote.is_some() {

@@ -1,0 +1,196 @@
+//! Separates the stalls that the system is to blame for from those of the subject file, the operator and the test.
+
+use std::time::Duration;
+
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
+use tribunal_engine::plan::nemesis::Fault;
+use tribunal_engine::run::coverage::Coverage;
+use tribunal_histories::{Kind, NodeId, NodeSet};
+use tribunal_virtual_time::threads;
+
+use super::Recovery;
+use super::patience::can_prove_stall;
+use crate::config::reply::MISSING_PART;
+use crate::embedded;
+use crate::platform::hosts::host_of_node;
+use crate::server::client::results::shows_data;
+use crate::server::cluster::Cluster;
+use crate::server::cluster::faults::bootstrap::fault_for_operator;
+use crate::server::failure::failed;
+use crate::server::hang::Stalls;
+use crate::server::recovery::{Blame, Part};
+
+impl Recovery<'_> {
+    /// Records how the recovery has ended.
+    pub(super) fn conclude(&mut self, coverage: &mut Coverage) {
+        let run = &mut self.cluster.run;
+        if run.recovery.has_begun() {
+            run.evidence
+                .omissions
+                .extend(self.listing.omission(run.recovery.ended_before_heal));
+        }
+        for node in self.client_nodes().iter() {
+            if let Some(covered) = coverage.nodes.get_mut(&node) {
+                covered.is_standby = covered.last.total() > 0 && self.operations().is_standby(node);
+            }
+        }
+
+        let unhealthy = self.cluster.recovered.unhealthy.take();
+        if let Some(fault) = fault_for_operator(&self.cluster.run, &self.cluster.nodes) {
+            let run = &mut self.cluster.run;
+            let stalls = run
+                .recovery
+                .stalls
+                .extract_if(.., |it| it.work.blame != Blame::Deferred);
+            let mut is_down = stalls.count() > 0 || unhealthy.is_some();
+            for node in coverage
+                .nodes
+                .values_mut()
+                .filter(|it| it.last.ok == 0 && !it.is_standby)
+            {
+                is_down |= std::mem::take(&mut node.last).total() > 0;
+            }
+            return run
+                .evidence
+                .omissions
+                .extend(is_down.then_some(Omission::OperatorNeeded { fault }));
+        }
+
+        if let Some(why) = self.mistake_in_subject() {
+            self.cluster.run.recovery.stalls.clear();
+            return self.cluster.run.abort(failed(why));
+        }
+
+        let unanswered = self.unanswered_final();
+        let run = &mut self.cluster.run;
+        run.evidence.omissions.extend(unanswered);
+        if !(can_prove_stall(run) && run.recovery.failures().any(|it| it.blame == Blame::Certain)) {
+            run.failure = run.failure.take().or(unhealthy);
+        }
+    }
+
+    /// Names a final operation that got no answer, unless a stall says so. A Rust test has its own rule for these.
+    fn unanswered_final(&self) -> Option<Omission> {
+        let run = &self.cluster.run;
+        let serving = NodeSet::from_iter(
+            self.attempts()
+                .iter()
+                .filter(|it| it.kind == Kind::Ok)
+                .map(|it| it.node),
+        );
+        let has_stalled = run
+            .recovery
+            .failures()
+            .any(|it| matches!(it.part, Part::FinalReads | Part::FinalOperation(_)));
+        if serving.is_empty() || has_stalled || embedded::host().is_some() {
+            return None;
+        }
+
+        // If only one node serves at a time, another may have taken over between the final reads and the probes.
+        let serving = if self.operations().has_one_server() {
+            NodeSet::EMPTY
+        } else {
+            serving
+        };
+        self.finals()
+            .omission(serving, |node| run.plan.settings.label(node))
+    }
+
+    /// Returns the mistake in the subject file that explains why the final reads have failed, if there is one.
+    fn mistake_in_subject(&self) -> Option<String> {
+        let run = &self.cluster.run;
+        let (plan, tables) = (&run.plan, &run.plan.settings.tables);
+        let hang = run
+            .recovery
+            .failures()
+            .find(|it| it.part == Part::FinalReads)?;
+
+        let mut functions = self
+            .final_calls()
+            .into_iter()
+            .map(|it| usual_name(it.1.function));
+        let undefined =
+            functions.find(|name| *name != CRASH && !tables.operation.contains_key(*name));
+        if let Some(name) = undefined.filter(|_| plan.uses_operation_tables()) {
+            return Some(format!(
+                "the subject file has no [operation.{name}], which the final reads need"
+            ));
+        }
+
+        let has_read_data = run
+            .log
+            .events()
+            .iter()
+            .filter(|it| it.kind == Kind::Ok)
+            .any(|it| {
+                let operation = plan.declarations().of(&it.function);
+                !operation.is_update(&it.value) && shows_data(operation, &it.value)
+            });
+        let error = hang
+            .detail
+            .as_ref()
+            .filter(|it| it.starts_with(MISSING_PART) && !has_read_data)?;
+        Some(format!(
+            "no read has returned data, so check `result` in the subject file: {error}"
+        ))
+    }
+}
+
+impl Cluster {
+    /// Records where all threads wait, once a part has stalled. Other nodes may be what it is waiting for.
+    pub(super) fn capture_threads(&mut self) {
+        if can_prove_stall(&self.run)
+            && self.run.recovery.failures().next().is_some()
+            && self.recovered.threads.is_empty()
+        {
+            let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
+            self.recovered.threads = self.nodes.ids().map(threads_of).collect();
+        }
+    }
+
+    /// Hands the stalls over to the judge, and the gaps among them to the evidence.
+    pub(in crate::server::cluster) fn take_stalls(&mut self) -> Stalls {
+        self.capture_threads();
+        let (run, nodes) = (&mut self.run, &self.nodes);
+        let hung = run
+            .recovery
+            .failures()
+            .filter(|it| it.part == Part::FinalReads);
+        let hung = Vec::from_iter(hung.map(|it| it.nodes));
+
+        let mut stalls = std::mem::take(&mut run.recovery.stalls);
+        stalls.retain(|stall| match &stall.work.blame {
+            // A hang explains whatever else fails there.
+            _ if stall.work.part != Part::FinalReads
+                && hung
+                    .iter()
+                    .any(|it| it.is_empty() || *it == stall.work.nodes) =>
+            {
+                false
+            }
+            Blame::Gap(omission) => {
+                run.evidence.omit(omission.clone());
+                false
+            }
+            Blame::Deferred => stall.is_unfinished(),
+            Blame::Certain | Blame::Possible => true,
+        });
+
+        let jumps = run.log.injected().iter().map(|(_, fault)| match fault {
+            Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),
+            _ => 0,
+        });
+        let has_exited =
+            |node: &NodeId| nodes[*node].has_completed && !run.plan.settings.group_of(*node).is_job;
+        Stalls {
+            stalls,
+            are_provable: can_prove_stall(run),
+            is_abandoned: run.recovery.is_abandoned,
+            client_nodes: self.clients.client_nodes(run).into_iter().collect(),
+            exited: nodes.ids().filter(has_exited).collect(),
+            threads: std::mem::take(&mut self.recovered.threads),
+            clock_jump: Duration::from_micros(jumps.max().unwrap_or_default()),
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Decides how long a run waits after its faults, and when it need not wait at all.
+
+use std::sync::atomic::Ordering;
+
+use tribunal_checkers::Verdict;
+
+use crate::Time;
+use crate::server::cluster::context::RunContext;
+use crate::server::cluster::faults::bootstrap::fault_for_operator;
+use crate::server::cluster::nodes::Nodes;
+use crate::server::judge::is_violated_so_far;
+use crate::server::recovery::Blame;
+
+/// Time limit for a recovery if the file sets none, and a stall would prove nothing.
+pub(super) const SHORT_WAIT_US: u64 = 15_000_000;
+
+/// A run that still waits this long after its last fault checks whether it has failed already.
+const CHECK_AFTER_US: u64 = 10_000_000;
+
+/// Returns whether a system that does not recover in time is certainly wrong.
+pub(crate) fn can_prove_stall(run: &RunContext) -> bool {
+    run.plan.time == Time::Virtual && run.plan.trial.is_none()
+}
+
+/// Returns the time within which each part must make progress.
+pub(crate) fn limit_us(run: &RunContext) -> u64 {
+    let settings = &run.plan.settings;
+    if can_prove_stall(run) {
+        return settings.recovery_limit_us();
+    }
+
+    let faults = &settings.tables.faults;
+    let short_us = faults
+        .declared_recovery_us()
+        .unwrap_or(SHORT_WAIT_US + faults.settle_us());
+    short_us.max(settings.declared_recovery_us().unwrap_or_default())
+}
+
+/// Returns whether a violation has ended the run, so that only its final reads are left.
+pub(super) fn is_over(run: &RunContext, nodes: &Nodes) -> bool {
+    run.recovery.is_abandoned || nodes.has_crashed() || run.is_over.load(Ordering::Relaxed)
+}
+
+/// Returns whether a wait should end, because the run is invalid anyway. A failure that may be accepted does not count.
+pub(crate) fn should_give_up(run: &mut RunContext, nodes: &mut Nodes) -> bool {
+    let healed_us = run.recovery.healed_us.or(run.membership.roster.healed_us);
+    let is_due = healed_us.is_some_and(|it| run.now_us() >= it + CHECK_AFTER_US);
+    if !is_due || run.plan.has_accepted_failures || run.plan.trial.is_some() {
+        return false;
+    }
+
+    let mut stalls = run.recovery.stalls.iter();
+    let has_stalled = stalls.any(|it| it.work.blame == Blame::Certain && it.limit_us.is_some());
+    run.recovery.is_abandoned |= is_over(run, nodes)
+        || has_stalled && can_prove_stall(run) && fault_for_operator(run, nodes).is_none()
+        || !std::mem::replace(&mut run.recovery.was_checked, true)
+            && is_violated_so_far(&run.plan, run.log.events(), &nodes.lines(run));
+    run.recovery.is_abandoned
+}
+
+/// Waits until all nodes are healthy after the last fault. Returns the failure of a health check, if clients should
+/// still find out whether the whole cluster hangs.
+pub(crate) fn await_health(
+    run: &mut RunContext,
+    nodes: &mut Nodes,
+    stop: &dyn Fn() -> bool,
+) -> Option<Verdict> {
+    let deadline_us = run.now_us() + limit_us(run);
+    let is_patient = run.has_begun
+        && run.failure.is_none()
+        && (can_prove_stall(run) || run.plan.settings.declared_recovery_us().is_some());
+
+    loop {
+        nodes.ids().for_each(|node| nodes.retry_health_check(node));
+        nodes.wait_until_healthy(run, stop);
+        let has_timed_out = nodes
+            .iter()
+            .filter(|it| !run.membership.outside().contains(it.id))
+            .any(|it| matches!(it.health.get(), Some(Err(_))));
+        if !is_patient || !has_timed_out || nodes.has_crashed() || stop() {
+            return None;
+        }
+
+        let failure = run.failure.take();
+        if run.now_us() >= deadline_us
+            || fault_for_operator(run, nodes).is_some()
+            || should_give_up(run, nodes)
+        {
+            return failure;
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Finds the final operations that got no answer, and the nodes whose reads lag. No probe can stand in for these.
+//!
+//! For example, n1 and n2 read `[1 2 3]`, and n3 reads `[1]`. n3 may only be slow, so the final reads wait for it. But if
+//! no node has element 2, although all have the later element 3, there is nothing to wait for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
+use tribunal_engine::plan::declarations::{Declarations, Effect};
+use tribunal_engine::plan::generator::Call;
+use tribunal_histories::{Kind, NodeId, NodeSet};
+
+use super::operations::Operations;
+use super::work::text_of;
+use super::{Blame, Ended, Part, Work};
+use crate::output::shown;
+
+/// All attempts at the final operations so far.
+pub(crate) struct Finals<'a> {
+    pub(crate) attempts: &'a [Ended],
+    pub(crate) declarations: Declarations,
+    pub(crate) operations: &'a Operations,
+}
+
+impl Finals<'_> {
+    fn all(&self) -> impl DoubleEndedIterator<Item = &Ended> {
+        self.attempts.iter().filter(|it| it.call.function != CRASH)
+    }
+
+    fn name(&self, call: &Call) -> String {
+        let function = usual_name(call.function);
+        let is_transaction = self.declarations.of(function).effect == Effect::Transaction;
+        match if is_transaction {
+            &call.value
+        } else {
+            &call.key
+        } {
+            object if object.is_nil() => shown(function),
+            object => shown(&format!("{function} {}", text_of(object))),
+        }
+    }
+
+    /// Returns whether an outcome shows that its node does not hang.
+    fn is_response(&self, ended: &Ended) -> bool {
+        let is_refusal = ended.kind == Kind::Fail && !ended.is_timeout;
+        ended.kind == Kind::Ok
+            || is_refusal && !self.declarations.of(ended.call.function).must_succeed()
+    }
+
+    /// Returns the last attempt at each operation to which no client got an answer.
+    fn unanswered(&self) -> BTreeMap<String, &Ended> {
+        let is_answer = |it: &&Ended| {
+            it.kind == Kind::Ok
+                || it.kind == Kind::Fail && self.declarations.of(it.call.function).may_be_refused()
+        };
+        let mut last = BTreeMap::from_iter(self.all().map(|it| (self.name(&it.call), it)));
+        for answered in self.all().filter(is_answer) {
+            last.remove(&self.name(&answered.call));
+        }
+        last
+    }
+
+    /// Lists the remaining work, each with the call that all nodes should get next.
+    pub(crate) fn pending(&self) -> Vec<(Call, Work)> {
+        let is_repeatable = |it: &&Ended| self.declarations.may_be_repeated(&it.call);
+        let (Some(first), false) = (
+            self.all().find(is_repeatable),
+            self.operations.served.is_empty(),
+        ) else {
+            return Vec::new();
+        };
+        let request = &self
+            .all()
+            .filter(is_repeatable)
+            .find(|it| it.kind == Kind::Ok)
+            .unwrap_or(first)
+            .call;
+
+        let asked = NodeSet::from_iter(self.all().map(|it| it.node));
+        let silent = asked.without(
+            self.all()
+                .filter(|it| self.is_response(it))
+                .map(|it| it.node)
+                .collect(),
+        );
+        if silent == asked {
+            let work = Work {
+                nodes: NodeSet::EMPTY,
+                ..self.work_of_nodes(asked)
+            };
+            return vec![(request.clone(), work)];
+        }
+
+        let missing = silent
+            .iter()
+            .filter(|node| self.is_expected(request, *node));
+        let of_nodes = missing.map(|node| (request.clone(), self.work_of_nodes(NodeSet::of(node))));
+        let mut unanswered = self.unanswered();
+        unanswered.retain(|_, it| is_repeatable(it) && !self.is_response(it));
+        let of_calls = unanswered.into_iter().map(|(name, last)| {
+            let blame = if self.operations.has_worked(&last.call) {
+                Blame::Certain
+            } else {
+                Blame::Deferred
+            };
+            let work = Work::new(Part::FinalOperation(name), NodeSet::EMPTY, blame);
+            (
+                last.call.clone(),
+                Work {
+                    detail: Some(text_of(&last.value)),
+                    ..work
+                },
+            )
+        });
+        of_nodes.chain(of_calls).collect()
+    }
+
+    /// Returns whether a node must answer a request, because it is no standby.
+    fn is_expected(&self, request: &Call, node: NodeId) -> bool {
+        let same = self.all().filter(|it| it.call == *request);
+        let last_outcomes = BTreeMap::from_iter(same.map(|it| (it.node, it.kind)));
+        let has_peers = last_outcomes.values().filter(|it| **it == Kind::Ok).count() > 1;
+
+        self.operations
+            .sharing(self.operations.kind_of(request))
+            .contains(node)
+            || has_peers && self.operations.served.contains(node)
+    }
+
+    fn work_of_nodes(&self, nodes: NodeSet) -> Work {
+        let last_error = self
+            .all()
+            .rfind(|it| nodes.contains(it.node) && !it.is_timeout);
+        Work {
+            detail: last_error.map(|it| text_of(&it.value)),
+            worked_us: self.operations.worked_us(nodes),
+            ..Work::new(Part::FinalReads, nodes, Blame::Certain)
+        }
+    }
+
+    /// Names a final operation that no client got an answer to, or a node that is `serving` but answered none of them.
+    pub(crate) fn omission(
+        &self,
+        serving: NodeSet,
+        label: impl Fn(NodeId) -> String,
+    ) -> Option<Omission> {
+        let answering = NodeSet::from_iter(
+            self.all()
+                .filter(|it| it.kind == Kind::Ok)
+                .map(|it| it.node),
+        );
+        if let Some((operation, last)) = self.unanswered().pop_first() {
+            let function = Some(last.call.function.to_owned());
+            return Some(Omission::FinalOperationFailed {
+                operation,
+                function,
+            });
+        }
+
+        let failed = self
+            .all()
+            .find(|it| serving.without(answering).contains(it.node))?;
+        let operation = format!("{} at {}", self.name(&failed.call), label(failed.node));
+        Some(Omission::FinalOperationFailed {
+            operation,
+            function: None,
+        })
+    }
+}
+
+/// Lists the nodes whose `reads` lack what another has, or what one of the `updates` after the faults has added.
+pub(crate) fn lagging(reads: &[Ended], updates: &[Ended]) -> Vec<Work> {
+    let succeeded = |it: &&Ended| it.kind == Kind::Ok;
+    let mut elements: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for update in updates.iter().filter(succeeded) {
+        elements
+            .entry(&update.call.key)
+            .or_default()
+            .insert(&update.call.value);
+    }
+    for read in reads.iter().filter(succeeded) {
+        elements
+            .entry(&read.call.key)
+            .or_default()
+            .extend(read.value.as_items().unwrap_or_default());
+    }
+
+    let mut nodes: BTreeMap<NodeId, (bool, u64)> = BTreeMap::new();
+    for read in reads.iter().filter(succeeded) {
+        let (is_behind, count) = nodes.entry(read.node).or_default();
+        if let Some(items) = read.value.as_items() {
+            let distinct = BTreeSet::from_iter(items).len();
+            *is_behind |= distinct < elements[&read.call.key].len();
+            *count += distinct as u64;
+        } else {
+            // A counter does not show which of two nodes is ahead.
+            *is_behind |= reads
+                .iter()
+                .filter(succeeded)
+                .any(|it| it.call.key == read.call.key && it.value != read.value);
+        }
+    }
+
+    nodes.retain(|_, (is_behind, _)| *is_behind);
+    let work = |(node, (_, count))| Work {
+        done: (0, count),
+        ..Work::new(Part::Elements, NodeSet::of(node), Blame::Deferred)
+    };
+    nodes.into_iter().map(work).collect()
+}

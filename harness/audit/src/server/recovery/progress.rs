@@ -1,0 +1,173 @@
+//! The rule of progress: wait while the remaining work shrinks, and stop as soon as it is done.
+//!
+//! For example, the limit is 150 s, and two followers must reach entry 900:
+//!
+//! | second | n2 | n3 | |
+//! |--:|--:|--:|---|
+//! | 0 | 20 | 20 | |
+//! | 100 | 500 | 20 | n2 now has until second 250 |
+//! | 200 | 900 | 20 | n2 is done, and n3 is stuck |
+
+use std::collections::BTreeMap;
+
+use tribunal_histories::NodeSet;
+
+use super::{Part, Stall, Work};
+
+/// The number of rounds that must fail after a deadline. The first two may meet stale connections.
+const LATE_ROUNDS: u32 = 3;
+
+/// Progress extends a wait only within this many times its limit.
+const EXTENSIONS_MAX: u64 = 4;
+
+/// The shortest and the longest pause between two rounds.
+const PAUSE_US: (u64, u64) = (100_000, 10_000_000);
+
+/// A pause is the time waited so far, divided by this.
+const PAUSE_DIVISOR: u64 = 4;
+
+/// The result of a round.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Another round follows after a pause. `left_us` is the time until the last deadline.
+    Wait { pause_us: u64, left_us: u64 },
+    /// The wait is over. Without stalls, all work is done.
+    End(Vec<Stall>),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Progress {
+    done: (u64, u64),
+    since_us: u64,
+    late_rounds: u32,
+}
+
+/// Follows the remaining work through the rounds of one wait.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    began_us: u64,
+    limit_us: u64,
+    /// The time after which progress no longer extends the wait.
+    cutoff_us: u64,
+    last_round_us: u64,
+    parts: BTreeMap<(Part, NodeSet), Progress>,
+}
+
+impl Watch {
+    /// Begins a wait in which each part must make progress within `limit_us`.
+    pub(crate) fn new(began_us: u64, limit_us: u64) -> Self {
+        let watch = Self {
+            began_us,
+            limit_us,
+            cutoff_us: 0,
+            last_round_us: began_us,
+            parts: BTreeMap::new(),
+        };
+        watch.extensible_like(limit_us)
+    }
+
+    /// Lets progress extend the wait as far as one with this limit.
+    #[must_use]
+    pub(crate) fn extensible_like(self, limit_us: u64) -> Self {
+        Self {
+            cutoff_us: self.began_us + limit_us * EXTENSIONS_MAX,
+            ..self
+        }
+    }
+
+    /// Takes the work that is left after a round, which lasted from `began_us` until `now_us`.
+    pub(crate) fn observe(&mut self, began_us: u64, now_us: u64, pending: &[Work]) -> Step {
+        let appeared_us = std::mem::replace(&mut self.last_round_us, now_us);
+        let (mut latest_us, mut are_all_stuck) = (0, true);
+        for work in pending {
+            let fresh = |since_us| Progress {
+                done: work.done,
+                since_us,
+                late_rounds: 0,
+            };
+            let progress = self
+                .parts
+                .entry((work.part.clone(), work.nodes))
+                .or_insert(fresh(appeared_us));
+            if work.done > progress.done {
+                *progress = fresh(now_us);
+            } else if began_us >= progress.since_us + self.limit_us {
+                progress.late_rounds += 1;
+            }
+            latest_us = latest_us.max(progress.since_us);
+            are_all_stuck &= progress.late_rounds >= LATE_ROUNDS;
+        }
+        if are_all_stuck || latest_us > self.cutoff_us {
+            return Step::End(self.stalls(pending));
+        }
+
+        let left_us = (latest_us + self.limit_us).saturating_sub(now_us);
+        let pause_us = now_us.saturating_sub(self.began_us) / PAUSE_DIVISOR;
+        Step::Wait {
+            pause_us: pause_us.min(left_us).clamp(PAUSE_US.0, PAUSE_US.1),
+            left_us,
+        }
+    }
+
+    /// Returns the work of the last round as stalls.
+    fn stalls(&self, pending: &[Work]) -> Vec<Stall> {
+        let stall = |work: &Work| {
+            let progress = self.parts[&(work.part.clone(), work.nodes)];
+            Stall {
+                work: work.clone(),
+                since_us: progress.since_us,
+                limit_us: (progress.late_rounds >= LATE_ROUNDS).then_some(self.limit_us),
+            }
+        };
+        pending.iter().map(stall).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_histories::NodeId;
+
+    use super::*;
+    use crate::server::recovery::Blame;
+
+    const SECOND: u64 = 1_000_000;
+    const TARGET: u64 = 10;
+
+    /// Waits for replicas that each need this many seconds for an entry. Returns the second at which the wait ends, and
+    /// whether each unfinished replica is stuck.
+    fn wait(seconds_per_entry: &[u64]) -> (u64, Vec<bool>) {
+        let (mut watch, mut now_us) = (Watch::new(0, 100 * SECOND), 0);
+        loop {
+            let replicas = NodeId::all(seconds_per_entry.len()).map(|node| Work {
+                done: (0, now_us / SECOND / seconds_per_entry[node.index()]),
+                ..Work::new(Part::Replica(None), NodeSet::of(node), Blame::Certain)
+            });
+            let pending = Vec::from_iter(replicas.filter(|it| it.done.1 < TARGET));
+            match watch.observe(now_us, now_us, &pending) {
+                Step::Wait { pause_us, .. } => now_us += pause_us,
+                Step::End(stalls) => {
+                    return (
+                        now_us / SECOND,
+                        stalls.iter().map(|it| it.limit_us.is_some()).collect(),
+                    );
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_wait_lasts_while_the_work_shrinks() {
+        for (replicas, seconds, stuck) in [
+            (&[][..], 0..1, &[][..]),
+            (&[1], 10..13, &[]),
+            (&[30], 300..311, &[]),
+            (&[u64::MAX], 100..101, &[true]),
+            (&[30, u64::MAX], 300..311, &[true]),
+            (&[80, u64::MAX], 400..411, &[false, true]),
+        ] {
+            let (ended, stalls) = wait(replicas);
+            assert!(seconds.contains(&ended), "{replicas:?} ended at {ended}");
+            assert_eq!(stalls, stuck, "{replicas:?}");
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! Finds the replicas that are behind, by their protocol events.
+//!
+//! For example, n1 has applied entry 267 after the probes, and n3 entry 213. n3 must reach 267. Clients add an entry in
+//! each round, because a follower may learn of a commit only with the next one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_checkers::properties::events::{LAG_MAX, ReplicaPosition};
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_histories::NodeSet;
+
+use super::{Blame, Part, Work};
+use crate::output::shown;
+
+/// The number of rounds in which a log must grow to show that its events are neither buffered nor batched.
+const ADVANCES_MIN: u32 = 3;
+
+/// The applied or the stored entries of one group.
+type LogId = (Option<String>, bool);
+
+#[derive(Debug)]
+struct Log {
+    target: (u64, u64),
+    newest: (u64, u64),
+    advances: u32,
+}
+
+#[derive(Debug)]
+pub(crate) struct Replicas {
+    /// The nodes that must keep up.
+    members: NodeSet,
+    /// The nodes whose new version may report other events.
+    upgraded: NodeSet,
+    /// The groups whose followers reported entries before the first fault. `None` if there was no fault.
+    replicated: Option<BTreeSet<Option<String>>>,
+    logs: BTreeMap<LogId, Log>,
+}
+
+/// Returns the groups in which several nodes have reported entries.
+pub(crate) fn replicated_groups(positions: &[ReplicaPosition]) -> BTreeSet<Option<String>> {
+    let mut seen = BTreeSet::new();
+    let repeated = positions.iter().filter(|it| !seen.insert(&it.group));
+    repeated.map(|it| it.group.clone()).collect()
+}
+
+fn log_of(position: &ReplicaPosition) -> LogId {
+    (position.group.clone(), position.is_applied)
+}
+
+impl Replicas {
+    pub(crate) fn new(
+        members: NodeSet,
+        upgraded: NodeSet,
+        replicated: Option<BTreeSet<Option<String>>>,
+    ) -> Self {
+        Self {
+            members,
+            upgraded,
+            replicated,
+            logs: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether any log has grown since the first round.
+    pub(crate) fn have_advanced(&self) -> bool {
+        self.logs.values().any(|it| it.advances > 0)
+    }
+
+    /// Takes the positions after a round, and lists the replicas that have not reached the newest entry of the first.
+    pub(crate) fn pending(&mut self, positions: &[ReplicaPosition]) -> Vec<Work> {
+        let is_first_round = self.logs.is_empty();
+        let mut by_log: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for position in positions.iter().filter(|it| self.members.contains(it.node)) {
+            by_log.entry(log_of(position)).or_default().push(position);
+        }
+
+        let mut pending = Vec::new();
+        for (id, replicas) in by_log {
+            let newest = replicas.iter().map(|it| it.entry).max().unwrap_or_default();
+            let log = self.logs.entry(id.clone()).or_insert(Log {
+                target: newest,
+                newest,
+                advances: 0,
+            });
+            log.advances += u32::from(newest > log.newest);
+            log.newest = newest.max(log.newest);
+
+            let log = &self.logs[&id];
+            let (behind, current): (Vec<_>, Vec<_>) =
+                replicas.into_iter().partition(|it| it.entry < log.target);
+            let behind = behind
+                .into_iter()
+                .filter(|it| is_first_round || lag(it, log) > 1);
+            pending.extend(behind.map(|it| self.work(it, log, current.len() > 1)));
+        }
+        pending
+    }
+
+    /// Returns the work of a replica. `has_current_follower` is true if another follower has kept up.
+    fn work(&self, replica: &ReplicaPosition, log: &Log, has_current_follower: bool) -> Work {
+        let followers_report = has_current_follower
+            || self
+                .replicated
+                .as_ref()
+                .is_none_or(|it| it.contains(&replica.group));
+        let is_growing = log.advances >= ADVANCES_MIN;
+        let blame = if is_growing || lag(replica, log) > LAG_MAX {
+            Blame::certain_if(
+                is_growing && followers_report && !self.upgraded.contains(replica.node),
+            )
+        } else {
+            Blame::Gap(Omission::ReplicaBehind {
+                node: replica.node.to_string(),
+            })
+        };
+
+        let name = |(epoch, counter): (u64, u64)| {
+            if replica.is_applied && epoch > 0 {
+                format!("{epoch}:{counter}")
+            } else {
+                counter.to_string()
+            }
+        };
+        let verb = if replica.is_applied {
+            "applied"
+        } else {
+            "appended"
+        };
+        let part = Part::Replica(replica.group.as_deref().map(shown));
+        Work {
+            done: replica.entry,
+            detail: Some(format!(
+                "it has {verb} entry {}, and others {}",
+                name(replica.entry),
+                name(log.newest)
+            )),
+            worked_us: (replica.time > 0).then_some(replica.time),
+            ..Work::new(part, NodeSet::of(replica.node), blame)
+        }
+    }
+}
+
+fn lag(replica: &ReplicaPosition, log: &Log) -> u64 {
+    if replica.entry.0 == log.newest.0 {
+        log.newest.1 - replica.entry.1
+    } else {
+        u64::MAX
+    }
+}

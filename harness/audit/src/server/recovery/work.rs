@@ -1,0 +1,159 @@
+//! The parts of a system that must recover, and the work that each has left.
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_histories::{NodeSet, Value};
+
+use crate::output::shown;
+
+/// A part that must work again after the faults. Its strings are fit for a report.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Part {
+    /// All final operations of some nodes.
+    FinalReads,
+    /// One final operation, such as `read y`.
+    FinalOperation(String),
+    /// The elements that a node's reads lack.
+    Elements,
+    /// A kind of operation.
+    Operation(String),
+    Key(String),
+    /// The log of a node, in a consensus group if that has a name.
+    Replica(Option<String>),
+    Jobs,
+    Worker,
+    Lock {
+        property: String,
+        key: String,
+    },
+    MemberChange,
+    MemberList,
+    /// The service of the cluster without these nodes.
+    Quorum(NodeSet),
+    Checker(String),
+}
+
+impl Part {
+    /// Returns the predicate of a sentence about the nodes at which it has stalled.
+    pub(crate) fn failure(&self) -> String {
+        match self {
+            Self::FinalReads => "failed every final read".to_owned(),
+            Self::FinalOperation(name) | Self::Operation(name) => format!("completed no `{name}`"),
+            Self::Elements => "lacked elements".to_owned(),
+            Self::Key(key) => format!("completed no update of key {key}"),
+            Self::Replica(None) => "did not catch up".to_owned(),
+            Self::Replica(Some(group)) => format!("did not catch up in group {group}"),
+            Self::Jobs => "had unfinished jobs".to_owned(),
+            Self::Worker => "finished no job".to_owned(),
+            Self::Lock { property, key } if key.is_empty() => format!("did not take `{property}`"),
+            Self::Lock { property, key } => format!("did not take key {key} of `{property}`"),
+            Self::MemberChange => "completed no change of members".to_owned(),
+            Self::MemberList => "listed the wrong members".to_owned(),
+            Self::Quorum(absent) => format!("completed no update without {absent}"),
+            Self::Checker(name) => format!("did not satisfy `{name}`"),
+        }
+    }
+
+    /// Returns the text that tells its failures from those of other parts. Regression files store it.
+    pub(crate) fn signature(&self) -> Option<String> {
+        let text = match self {
+            Self::FinalReads | Self::Elements | Self::Jobs | Self::Checker(_) => return None,
+            Self::Operation(name) => name,
+            Self::FinalOperation(_) => "stuck final operation",
+            Self::Key(_) => "stuck key",
+            Self::Replica(_) => "stuck replica",
+            Self::Worker => "stuck worker",
+            Self::Lock { property, .. } => &format!("stuck lock {property}"),
+            Self::MemberChange => "stuck change of members",
+            Self::MemberList => "stuck list of members",
+            Self::Quorum(_) => "lost quorum",
+        };
+        Some(text.to_owned())
+    }
+}
+
+/// The consequence if some work is never done.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Blame {
+    /// A healthy system would have done it, so the run is invalid.
+    Certain,
+    /// The part worked before, but the cause may be harmless. The run is unknown, and no waiver changes that.
+    Possible,
+    /// The part is not known to have stopped, so this is a gap of the test.
+    Gap(Omission),
+    /// Another check judges it.
+    Deferred,
+}
+
+impl Blame {
+    pub(crate) fn certain_if(is_certain: bool) -> Self {
+        if is_certain {
+            Self::Certain
+        } else {
+            Self::Possible
+        }
+    }
+}
+
+/// The work that a part has left.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Work {
+    pub(crate) part: Part,
+    /// Empty if the part belongs to the whole cluster.
+    pub(crate) nodes: NodeSet,
+    pub(crate) blame: Blame,
+    /// A measure that grows whenever the part makes progress, such as a term and an index.
+    pub(crate) done: (u64, u64),
+    /// Its last error, or its state.
+    pub(crate) detail: Option<String>,
+    /// The last time at which it is known to have worked.
+    pub(crate) worked_us: Option<u64>,
+}
+
+impl Work {
+    pub(crate) fn new(part: Part, nodes: NodeSet, blame: Blame) -> Self {
+        Self {
+            part,
+            nodes,
+            blame,
+            done: (0, 0),
+            detail: None,
+            worked_us: None,
+        }
+    }
+
+    /// Ends the wait for it early, because the workload has no operation left for another round.
+    pub(crate) fn cut_short(self) -> Stall {
+        Stall {
+            work: self,
+            since_us: 0,
+            limit_us: None,
+        }
+    }
+}
+
+/// Work that was still undone when its wait ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Stall {
+    pub(crate) work: Work,
+    /// The time of its last progress, or else the beginning of the wait.
+    pub(crate) since_us: u64,
+    /// The limit for which it made no progress. `None` if the wait ended before that.
+    pub(crate) limit_us: Option<u64>,
+}
+
+impl Stall {
+    /// Returns whether the part was still making progress when the run could wait no longer.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.limit_us.is_none() && self.work.done > (0, 0)
+    }
+}
+
+/// Returns a key or an error as a part of a sentence.
+pub(crate) fn text_of(value: &Value) -> String {
+    match value.as_name() {
+        Some(text) => shown(text),
+        None if value.is_nil() => "no reason given".to_owned(),
+        None => shown(&value.to_string()),
+    }
+}
