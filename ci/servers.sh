@@ -89,6 +89,7 @@ membership() {
     audit valid $subjects/valkey/valkey.toml "${flags[@]}" --keys 8 --rate 20
     audit valid $subjects/corosync/corosync.toml "${flags[@]}" --rate 25
     audit valid $subjects/garage/garage.toml "${flags[@]}" --rate 10 --clients 5
+    still_fails $subjects/dqlite/newer-snapshot.txt
     still_fails $subjects/{corosync,garage,ovsdb}/*.txt $subjects/{rabbitmq,pg-auto-failover}/regressions/*.txt
     audit valid $subjects/pg-auto-failover/formation.toml "${flags[@]}" --rate 5 --clients 4 --run-timeout 20m
 }
