@@ -80,11 +80,15 @@ pub(super) struct Copier {
     /// The number of crashes before each node last served.
     served_after: BTreeMap<NodeId, u64>,
     copied_bytes: usize,
+    /// True once the faults of the run are over. The crash of a later probe must not displace their copies.
+    pub(super) is_closed: bool,
 }
 
 impl Copier {
     pub(super) fn note_crash(&mut self, node: NodeId, at_us: u64) {
-        self.crashed.entry(node).or_insert(at_us);
+        if !self.is_closed {
+            self.crashed.entry(node).or_insert(at_us);
+        }
     }
 
     /// Records an order to the disk of a node, which has `lost` this many changes.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::judge::{LIVENESS, with_signature};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::protocol_events::has_event;
@@ -14,6 +15,7 @@ use tribunal_histories::{NodeId, NodeSet};
 use tribunal_report::timeline::log_line::gist;
 use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 
+use super::logs::errors::is_complaint;
 use super::logs::lines::Line;
 use super::logs::reports::template;
 use super::plan::Plan;
@@ -85,7 +87,7 @@ impl EarlierHang {
             };
             Stall {
                 work,
-                since_us: u64::MAX,
+                since_us: 0,
                 limit_us: Some(settings.recovery_limit_us()),
             }
         };
@@ -157,7 +159,7 @@ fn advice(part: &Part, plan: &Plan) -> &'static str {
     }
 }
 
-/// Quotes the lines that these nodes have printed most often since a moment.
+/// Quotes the lines that these nodes have printed most often since a moment, warnings and errors first.
 fn repeated_lines(
     lines: &[Line],
     nodes: NodeSet,
@@ -170,7 +172,9 @@ fn repeated_lines(
         .filter(|it| nodes.contains(it.node) && it.at_us >= since_us && !has_event(&it.text))
     {
         let text = shown(&gist(&without_colours(&line.text)));
-        let (count, last) = counts.entry((line.node, template(&text))).or_default();
+        let (count, last) = counts
+            .entry((!is_complaint(&line.text), line.node, template(&text)))
+            .or_default();
         (*count, *last) = (*count + 1, text);
     }
 
@@ -179,8 +183,8 @@ fn repeated_lines(
             .into_iter()
             .filter(|it| it.1.0 >= REPETITIONS_MIN && !it.1.1.is_empty()),
     );
-    counts.sort_by_key(|it| std::cmp::Reverse(it.1.0));
-    let quote = |((node, _), (count, text))| {
+    counts.sort_by_key(|((is_routine, ..), (count, _))| (*is_routine, std::cmp::Reverse(*count)));
+    let quote = |((_, node, _), (count, text))| {
         format!(
             "{} kept printing ({}): {text}",
             settings.label(node),
@@ -263,8 +267,7 @@ impl Stalls {
 
         // A part that keeps printing is in a loop, and its threads say little.
         let repeated = repeated_lines(lines, nodes, stall.since_us, settings);
-        let may_be_blocked =
-            repeated.is_empty() && work.part != Part::MemberChange || self.affect_clients();
+        let may_be_blocked = repeated.is_empty() && work.nodes.len() == 1 || self.affect_clients();
         sentences.extend(repeated);
         sentences.extend(self.places(nodes, settings).take(if may_be_blocked {
             PLACES_MAX
@@ -279,8 +282,12 @@ impl Stalls {
         sentences.push(format!("{}{}.", advice[..1].to_uppercase(), &advice[1..]));
 
         let verdict = invalid(LIVENESS, nodes.iter().collect(), sentences);
+        let incident = Incident {
+            at_us: work.worked_us.unwrap_or(stall.since_us),
+            ..Incident::default()
+        };
         match work.part.signature() {
-            Some(signature) => with_signature(verdict, &signature),
+            Some(signature) => incident.attach_to(with_signature(verdict, &signature)),
             None => verdict,
         }
     }

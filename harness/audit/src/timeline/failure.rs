@@ -21,10 +21,14 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
     let Some(anomaly) = Anomaly::of(&run.history, &run.verdict) else {
         return;
     };
-    if let (Anomaly::Property { nodes, .. }, Some(incident)) =
-        (&anomaly, Incident::of(&run.verdict))
-    {
-        return mark_incident(timeline, run, &incident, nodes);
+    match (&anomaly, Incident::of(&run.verdict)) {
+        (Anomaly::Property { nodes, .. }, Some(incident)) => {
+            return mark_incident(timeline, run, &incident, nodes);
+        }
+        (Anomaly::Stuck { nodes }, Some(incident)) => {
+            return mark_stall(timeline, run, incident.at_us, nodes);
+        }
+        _ => {}
     }
     let violated = Violated::named(&run.violated);
     if let Anomaly::Property { nodes, .. } = &anomaly
@@ -152,6 +156,26 @@ fn mark_incident(timeline: &mut Timeline, run: &Outcomes, incident: &Incident, n
         timeline.events[index].is_culprit = true;
     }
     timeline.failure = Some(last_line.unwrap_or_else(|| add_headline(timeline, run, lane)));
+}
+
+/// Marks the faults before and after the last progress of a part that has not recovered.
+fn mark_stall(timeline: &mut Timeline, run: &Outcomes, progress_us: u64, nodes: &[NodeId]) {
+    let progress = timeline.index_at(1_000 * progress_us as i64);
+    let (before, after) = timeline.events.split_at_mut(progress);
+    let is_fault = |it: &&mut Event| it.kind == Kind::Fault;
+    for fault in before
+        .iter_mut()
+        .rfind(is_fault)
+        .into_iter()
+        .chain(after.iter_mut().find(is_fault))
+    {
+        fault.is_culprit = true;
+    }
+    timeline.failure = Some(add_headline(
+        timeline,
+        run,
+        nodes.first().map(|node| node.index()),
+    ));
 }
 
 /// Returns what workers did with the first update among the `culprits` that a checker of the user has named.

@@ -15,7 +15,8 @@ const INCIDENT: &str = "incident";
 /// The details of a violation that its counterexample has no fields for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Incident {
-    /// The time of the first operation's acknowledgement, or of the line that completes the violation.
+    /// The time of the first operation's acknowledgement, of the line that completes the violation, or of a stuck part's
+    /// last progress.
     pub at_us: u64,
     /// The affected operations, by the positions of their invocations. The report is about the first.
     pub operations: Vec<usize>,

@@ -25,10 +25,11 @@ const SUBJECTS: &[(&str, &str)] = &[
     ),
 ];
 
-/// The implementations that only pass each run on, and inject no faults themselves.
+/// The implementations that only pass each run on or make none, and inject no faults themselves.
 const WRAPPERS: &[&str] = &[
     "src/cli/run/simulate/export.rs",
     "engine/src/compat/experiment.rs",
+    "engine/src/driver/subtotal/outline.rs",
     "engine/src/investigate/regression/excuse.rs",
     "simulator/src/explore/deep.rs",
 ];

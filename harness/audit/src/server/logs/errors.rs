@@ -46,6 +46,11 @@ pub(crate) fn error_lines(
     errors
 }
 
+/// Returns whether a line is a warning or an error.
+pub(crate) fn is_complaint(line: &str) -> bool {
+    line.to_ascii_lowercase().contains("warn") || severity(line).is_some()
+}
+
 /// The beginnings of lines in a Python traceback that mention an error, but do not report one.
 const TRACEBACK_LINES: [&str; 4] = [
     "During handling of",

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::ops::Range;
 use std::path::PathBuf;
 
 use regex_lite::Regex;
@@ -84,6 +85,18 @@ impl LogLengths {
             }
             _ => lives.push(life),
         }
+    }
+
+    /// Returns the bytes per second that a node has printed in a period.
+    pub(crate) fn rate(&self, node: NodeId, period_us: Range<u64>) -> u64 {
+        let length = |at_us| {
+            self.lengths
+                .range(..=at_us)
+                .next_back()
+                .map_or(0, |it| it.1[node.index()] as u64)
+        };
+        let bytes = length(period_us.end).saturating_sub(length(period_us.start));
+        bytes * 1_000_000 / (period_us.end - period_us.start).max(1)
     }
 
     /// Returns whether a log has ever become shorter.

@@ -75,6 +75,18 @@ impl Watch {
         }
     }
 
+    /// Lowers the limit if no part has made progress within a shorter one.
+    pub(crate) fn shorten(&mut self, now_us: u64, limit_us: u64) {
+        if !self.parts.is_empty()
+            && self
+                .parts
+                .values()
+                .all(|it| now_us >= it.since_us + limit_us)
+        {
+            self.limit_us = self.limit_us.min(limit_us);
+        }
+    }
+
     /// Takes the work that is left after a round, which lasted from `began_us` until `now_us`.
     pub(crate) fn observe(&mut self, began_us: u64, now_us: u64, pending: &[Work]) -> Step {
         let appeared_us = std::mem::replace(&mut self.last_round_us, now_us);

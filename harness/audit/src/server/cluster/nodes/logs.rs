@@ -16,6 +16,10 @@ use crate::server::logs::lines::{Life, Line};
 use crate::server::plan::Plan;
 use crate::server::recovery::replicas::replicated_groups;
 
+/// A node is in a loop if it prints this much while it is idle, and this many times as much as usual.
+const LOOP_BYTES_PER_S: u64 = 50_000;
+const LOOP_FACTOR: u64 = 5;
+
 /// Prepares to read the protocol events in the nodes' output.
 pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
     let settings = &plan.settings;
@@ -90,6 +94,18 @@ impl Nodes {
     pub(crate) fn lines(&mut self, run: &RunContext) -> Vec<Line> {
         self.log_lengths.note(run.now_us());
         self.log_lengths.lines().0
+    }
+
+    /// Returns whether a node has printed far more since a moment than it did under load before the first fault.
+    pub(crate) fn is_looping(&self, run: &RunContext, node: NodeId, since_us: u64) -> bool {
+        let calm_us = run
+            .log
+            .injected()
+            .first()
+            .map_or(run.log.healed_us(), |it| it.0);
+        let usual = self.log_lengths.rate(node, 0..calm_us);
+        self.log_lengths.rate(node, since_us..run.now_us())
+            >= LOOP_BYTES_PER_S.max(LOOP_FACTOR * usual)
     }
 
     /// Reads the newest protocol events, and returns how far each replica has come.

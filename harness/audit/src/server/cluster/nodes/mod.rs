@@ -224,6 +224,7 @@ impl Nodes {
 
     /// Records what faults have done to the nodes and their disks, and what they could not reach.
     pub(super) fn collect_evidence(&mut self, run: &mut RunContext, coverage: &mut Coverage) {
+        self.disks.copier.is_closed = true;
         self.count_stops(coverage);
         run.evidence.count(Effect::PowerFailures, 0);
         run.evidence.count(Effect::DisksWiped, 0);

@@ -216,7 +216,7 @@ impl Recovery<'_> {
                 return;
             }
             // A backup may have to catch up before it can take over.
-            self.pause(self.limit_us());
+            self.pause(trial_us);
         }
 
         if let Some(mut stall) = self.stall_without(outage, self.limit_us()) {
@@ -247,7 +247,11 @@ impl Recovery<'_> {
             let failure = outcomes
                 .last()
                 .filter(|_| outcomes.iter().all(|it| it.kind != Kind::Ok));
-            let work = Work::new(Part::Quorum(outage.nodes), NodeSet::EMPTY, Blame::Certain);
+            let work = Work::new(
+                Part::Quorum(outage.nodes),
+                this.members().without(outage.nodes),
+                Blame::Certain,
+            );
             Vec::from_iter(failure.map(|it| Work {
                 detail: Some(text_of(&it.value)),
                 ..work

@@ -150,6 +150,12 @@ impl<'a> Recovery<'a> {
                 break;
             }
 
+            if pending
+                .iter()
+                .all(|it| patience::is_livelock(&self.cluster.run, &self.cluster.nodes, it))
+            {
+                watch.shorten(self.now_us(), patience::LIVELOCK_US);
+            }
             match watch.observe(began_us, self.now_us(), &pending) {
                 Step::End(stalls) => {
                     let is_done = stalls.is_empty();

@@ -9,10 +9,13 @@ use crate::server::cluster::context::RunContext;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
 use crate::server::cluster::nodes::Nodes;
 use crate::server::judge::is_violated_so_far;
-use crate::server::recovery::Blame;
+use crate::server::recovery::{Blame, Part, Work};
 
 /// Time limit for a recovery if the file sets none, and a stall would prove nothing.
 pub(super) const SHORT_WAIT_US: u64 = 15_000_000;
+
+/// The default limit for a follower in a busy loop. It is not backing off, and each second of it is expensive.
+pub(super) const LIVELOCK_US: u64 = 30_000_000;
 
 /// A run that still waits this long after its last fault checks whether it has failed already.
 const CHECK_AFTER_US: u64 = 10_000_000;
@@ -34,6 +37,19 @@ pub(crate) fn limit_us(run: &RunContext) -> u64 {
         .declared_recovery_us()
         .unwrap_or(SHORT_WAIT_US + faults.settle_us());
     short_us.max(settings.declared_recovery_us().unwrap_or_default())
+}
+
+/// Returns whether some work waits for a follower in a busy loop, and the file asks for no particular patience.
+pub(super) fn is_livelock(run: &RunContext, nodes: &Nodes, work: &Work) -> bool {
+    let settings = &run.plan.settings;
+    let since_us = run.now_us().saturating_sub(LIVELOCK_US);
+    matches!(work.part, Part::Replica(_) | Part::Quorum(_))
+        && settings.declared_recovery_us().is_none()
+        && settings.tables.faults.timers_ms.is_empty()
+        && work
+            .nodes
+            .iter()
+            .all(|node| nodes.is_looping(run, node, since_us))
 }
 
 /// Returns whether a violation has ended the run, so that only its final reads are left.

@@ -60,7 +60,23 @@ impl Operator {
                 .map_or("no majority agrees on a list".to_owned(), |it| {
                     format!("the cluster lists {it}")
                 });
-            let detail = format!("the members should be {}, but {listed}", roster.expected());
+            let changes = roster
+                .changes
+                .iter()
+                .filter(|it| it.began_us.is_some())
+                .map(|it| {
+                    let answer = if it.was_accepted {
+                        "was accepted"
+                    } else {
+                        "got only errors or timeouts"
+                    };
+                    format!("`{}` {answer}; ", it.kind.at(NodeSet::of(it.node)))
+                });
+            let detail = format!(
+                "{}the members should be {}, but {listed}",
+                String::from_iter(changes),
+                roster.expected()
+            );
             (Part::MemberChange, roster.changing(), blame, detail)
         } else if let Some((node, listed)) = self.dissenter(run) {
             (
