@@ -85,6 +85,38 @@ fn a_checker_must_still_hold_when_its_time_is_up() {
 
 #[needs(ptrace)]
 #[test]
+fn a_checker_must_stay_true_for_as_long_as_the_subject_says() {
+    let place = application();
+    let lapsing = SUBJECT.replace(
+        "touch done;",
+        "touch done; sleep 4; rm done; sleep 6; touch done;",
+    );
+    for (key, code, says) in [("", 1, "set `stable_ms`"), ("stable_ms = 1000", 0, "VALID")] {
+        place.write("subject.toml", format!("{lapsing}{key}"));
+        place
+            .run(&format!("{AUDIT} --set delay=0 --shrink off"))
+            .with(code)
+            .says(says);
+    }
+
+    // The run does not wait for the deadline.
+    place.write(
+        "subject.toml",
+        SUBJECT.replace("10000", "3600000\nstable_ms = 0"),
+    );
+    place
+        .run(&format!("{AUDIT} --set delay=0 --real-time"))
+        .with(0);
+
+    place.write(
+        "subject.toml",
+        SUBJECT.replace("eventually_ms", "stable_ms"),
+    );
+    place.run(AUDIT).with(64).says("needs `eventually_ms`");
+}
+
+#[needs(ptrace)]
+#[test]
 fn a_late_result_can_be_accepted() {
     application().run_all(&format!(
         "1 {AUDIT} --set delay=15 --shrink-runs 5 => still pending

@@ -7,16 +7,15 @@ use crate::audit::{audit as audit_program, rust, says};
 use crate::audit_file::{audit, file};
 use crate::invocation::Place;
 
-#[needs(shell)]
+#[needs(shell, ptrace)]
 #[test]
 fn a_node_that_hangs_is_named_with_the_time_and_the_reason() {
-    let flags = "--faults none --time-limit 5";
-    let ended = audit(&Place::new(), &file("hangs", ""), flags).with(2);
+    let flags = "--faults none --time-limit 5 --virtual-time --shrink off";
+    let ended = audit(&Place::new(), &file("hangs", ""), flags).with(1);
     says(
         &ended.out,
-        &[" UNKNOWN  no client of n2 succeeded after second "],
+        &["n2 answered nothing for 150 s", "Its last progress was at "],
     );
-    says(&ended.out, &["(no answer in time): its logs are empty"]);
 }
 
 /// Returns a file in which the clients beside n2 reach no node.

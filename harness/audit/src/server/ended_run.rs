@@ -18,9 +18,9 @@ use super::crash::EarlierCrash;
 use super::crash_copies::CrashCopies;
 use super::hang::{EarlierHang, Stalls};
 use super::logs::lines::LogLengths;
-use super::plan::Plan;
 use super::plugins::checker::Wait;
 use super::violations::{Phase, Violation, Violations};
+use crate::config::settings::Settings;
 use crate::config::topology::Addresses;
 use crate::events::JudgedEvents;
 
@@ -96,16 +96,16 @@ pub struct EndedRun {
 
 impl EndedRun {
     /// Fills in the violations and counts if an earlier release has made the run.
-    pub(super) fn convert_earlier_format(&mut self, plan: &Plan) {
+    pub(super) fn convert_earlier_format(&mut self, settings: &Settings, nodes: usize) {
         if let Some(hang) = self.earlier_hang.take() {
-            self.stalls = hang.convert(&plan.settings);
+            self.stalls = hang.convert(settings);
         }
         if !self.ends.is_empty() {
             return;
         }
 
         // It watched the same sources, but did not count them.
-        self.ends.resize_with(plan.nodes, || NodeEnds {
+        self.ends.resize_with(nodes, || NodeEnds {
             examined: 1,
             graceful_stops: 0,
             upgrades: 0,

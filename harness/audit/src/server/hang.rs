@@ -18,7 +18,6 @@ use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 use super::logs::errors::is_complaint;
 use super::logs::lines::Line;
 use super::logs::reports::template;
-use super::plan::Plan;
 use super::recovery::{Blame, Part, Stall, Work};
 use crate::config::settings::Settings;
 use crate::ending::invalid;
@@ -44,6 +43,7 @@ pub(super) struct Stalls {
     pub(super) are_provable: bool,
     /// True if a wait was cut short, because the run had failed already.
     pub(super) is_abandoned: bool,
+    pub(super) has_own_workload: bool,
     pub(super) client_nodes: NodeSet,
     /// The services that have exited successfully and stayed down, although they are not jobs.
     pub(super) exited: Vec<NodeId>,
@@ -95,6 +95,7 @@ impl EarlierHang {
             stalls: [&self].into_iter().chain(&self.others).map(stall).collect(),
             are_provable: true,
             is_abandoned: false,
+            has_own_workload: false,
             client_nodes: self.nodes.into_iter().collect(),
             exited: self.exited,
             threads: self.threads,
@@ -119,7 +120,7 @@ fn headline(stall: &Stall, settings: &Settings) -> String {
         detail,
         ..
     } = &stall.work;
-    let who = if nodes.is_empty() || *part == Part::MemberChange {
+    let who = if nodes.is_empty() || matches!(part, Part::MemberChange | Part::Lock { .. }) {
         "the cluster".to_owned()
     } else {
         Vec::from_iter(nodes.iter().map(|node| settings.label(node))).join(" and ")
@@ -144,13 +145,19 @@ fn headline(stall: &Stall, settings: &Settings) -> String {
 }
 
 /// Returns what to check if a stall may be harmless.
-fn advice(part: &Part, plan: &Plan) -> &'static str {
+fn advice(part: &Part, has_own_workload: bool) -> &'static str {
     match part {
-        Part::Operation(_) | Part::Key(_) if plan.has_own_workload() => {
+        Part::Operation(_) | Part::Key(_) if has_own_workload => {
             "if this is expected, declare the operation `refusable`, or raise faults.recovery_ms"
         }
         Part::Replica(_) => {
             "if it is only slow, raise faults.recovery_ms; every replica must print and flush its events"
+        }
+        Part::Lock { .. } => {
+            "if a lease lasts longer, raise faults.recovery_ms; the holders need work until the end of a run"
+        }
+        Part::Quorum(_) => {
+            "the audit caused this outage to test the other replicas, because the subject or the run shows that a majority is enough"
         }
         Part::MemberChange | Part::MemberList => {
             "see membership.log, and raise faults.recovery_ms if changes take longer"
@@ -206,6 +213,14 @@ impl Stalls {
         self.is_abandoned || self.stalls.iter().any(|it| is_missing(&it.work.part))
     }
 
+    /// Returns whether the node with this name has stalled.
+    pub(super) fn include(&self, name: &str) -> bool {
+        self.stalls
+            .iter()
+            .flat_map(|it| it.work.nodes.iter())
+            .any(|node| node.to_string() == name)
+    }
+
     /// Returns whether clients get no service somewhere.
     pub(super) fn affect_clients(&self) -> bool {
         self.stalls
@@ -214,20 +229,29 @@ impl Stalls {
     }
 
     /// Returns the verdicts, and writes the list of threads to the run's folder.
-    pub(super) fn judge(&self, plan: &Plan, folder: &Path, lines: &[Line]) -> Vec<Verdict> {
+    pub(super) fn judge(&self, settings: &Settings, folder: &Path, lines: &[Line]) -> Vec<Verdict> {
         let verdicts = self
             .stalls
             .iter()
-            .map(|it| self.verdict(it, plan, folder, lines));
+            .map(|it| self.verdict(it, settings, folder, lines));
         let abandoned = "the run did not wait for its recovery, because it had already failed";
         verdicts
             .chain(self.is_abandoned.then(|| unknown(abandoned.to_owned())))
             .collect()
     }
 
-    fn verdict(&self, stall: &Stall, plan: &Plan, folder: &Path, lines: &[Line]) -> Verdict {
-        let (work, settings) = (&stall.work, &*plan.settings);
-        let (what, advice) = (headline(stall, settings), advice(&work.part, plan));
+    fn verdict(
+        &self,
+        stall: &Stall,
+        settings: &Settings,
+        folder: &Path,
+        lines: &[Line],
+    ) -> Verdict {
+        let work = &stall.work;
+        let (what, advice) = (
+            headline(stall, settings),
+            advice(&work.part, self.has_own_workload),
+        );
         match stall.limit_us {
             None if stall.is_unfinished() => {
                 return unknown(format!(
@@ -286,9 +310,15 @@ impl Stalls {
             at_us: work.worked_us.unwrap_or(stall.since_us),
             ..Incident::default()
         };
-        match work.part.signature() {
-            Some(signature) => incident.attach_to(with_signature(verdict, &signature)),
+        let verdict = match work.signature() {
+            Some(signature) => with_signature(verdict, &signature),
             None => verdict,
+        };
+        // The timeline finds unanswered final reads by itself.
+        if work.part == Part::FinalReads {
+            verdict
+        } else {
+            incident.attach_to(verdict)
         }
     }
 

@@ -31,7 +31,7 @@ fn each_order_is_processed_exactly_once() {
          1 --set 'job=[ $n != 2 ] || continue' => order 2 was acknowledged, but never processed
          1 --set 'job=[ $n != 2 ] || (sleep 7 && echo done 2 &)' => key 2 was processed twice
          0 --set 'job=n=00$n' => 2 properties hold
-         2 --set 'job=sleep 2' => the workers were still busy
+         0 --set 'job=sleep 2'
          2 --set job=continue => no line matched",
     );
 }

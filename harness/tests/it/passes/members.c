@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { NODES = 4, LINE = 64, REJOIN_US = 700000 };
@@ -54,6 +55,7 @@ static void next(int client) {
 static const char *change(bool is_addition, int node) {
     if (is("refuses") || (is_addition && is("refuses-additions"))) return "-REFUSED";
     if (is("ignores") || is("ignores-and-repeats") || (is_addition && is("cannot-join"))) return "+OK";
+    if (is("changes-twice") && mkdir("../first", 0755) && mkdir("../second", 0755)) return "-REFUSED";
 
     if (is_addition) close(create(shared("member", node)));
     else unlink(shared("member", node));

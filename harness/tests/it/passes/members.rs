@@ -45,20 +45,26 @@ fn only_real_changes_count() {
         "0 --faults membership,kill,pause --seeds 0..3 -v => members removed
          0 --faults membership --set it=loses-answers => remove member
          2 --faults membership,kill --set it=refuses => took effect
-         2 --faults membership:remove --set it=refuses-additions => no request to add a member took effect
-         2 --faults membership:remove,kill --set it=ignores => but the cluster lists {n1 n2 n3}
-         2 --faults membership:remove --set it=ignores --seed 0 => the members after seed 0",
+         2 --faults membership:remove --set it=refuses-additions => it kept refusing to add
+         1 --faults membership:remove,kill --set it=ignores => but the cluster lists {n1 n2 n3}
+         1 --faults membership --set it=changes-twice => it kept refusing to",
     );
 }
 
 #[needs(cc, ptrace)]
 #[test]
-fn a_violation_does_not_hide_unconfirmed_members() {
-    audits(
-        &cluster(),
-        SUBJECT,
-        "1 --faults membership:remove --set it=ignores-and-repeats --seed 0 => the members after seed 0",
+fn an_accepted_violation_does_not_hide_a_stuck_change() {
+    let (place, flags) = (
+        cluster(),
+        "--faults membership:remove --set it=ignores-and-repeats --seed 0 --ops 8 --rate 2",
     );
+    place.write("members.toml", SUBJECT);
+    let audit = format!("{} --shrink off {flags}", AUDIT.replace(" --rate 20", ""));
+    place.run_all(&format!(
+        "1 {audit} => generated twice
+         0 keep --accept known
+         1 {audit} => no change of members"
+    ));
 }
 
 #[needs(cc, ptrace)]
@@ -71,7 +77,7 @@ fn clients_and_final_checks_follow_the_members() {
         "1 --set it=answers-after-removal => twice
          1 --set it=crashes-after-removal => SIGSEGV
          2 --set it=hangs-after-join => n4
-         2 --set it=has-a-loner => n2 kept listing the members {n2}
+         1 --set it=has-a-loner => n2 listed the wrong members
          0 --set it=exits-after-removal",
     );
     assert!(

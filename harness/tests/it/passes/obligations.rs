@@ -132,7 +132,7 @@ fn every_replica_must_report_events_and_none_may_be_assumed() {
     audit("0 AUDIT => 2 raft properties hold");
 
     place.write("n1.txt", applies(1..30, "n1"));
-    audit("2 AUDIT => the events of n2, n3 end far behind");
+    audit("2 AUDIT => n2 did not catch up");
 }
 
 #[needs(cc, shell, ptrace)]

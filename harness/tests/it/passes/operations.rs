@@ -39,7 +39,7 @@ fn each_key_must_be_readable_at_the_end() {
     audits(
         &store(""),
         KILLS,
-        "2 --set how=pwrite,lose-y => no client got an answer to `read y`",
+        "1 --set how=pwrite,lose-y => completed no `read y`",
     );
 }
 
@@ -66,7 +66,7 @@ fn a_replay_has_the_rules_of_its_audit() {
     audits(
         &place,
         KILLS,
-        "2 --accept-untested operations --set how=pwrite,lose-y",
+        "1 --accept-untested operations --set how=pwrite,lose-y",
     );
-    place.run_all("2 replay => no client got an answer");
+    place.run_all("1 replay => completed no `read y`");
 }

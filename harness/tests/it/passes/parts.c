@@ -1,6 +1,6 @@
 // A replicated store whose parts can stop. usage: parts BEHAVIOURS PORT, or parts dump COPY
 // The log is a shared file. Each node copies it, and an update is acknowledged once two of three copies have it.
-// A behaviour that breaks something begins with a restart.
+// A behaviour that breaks something begins with the first restart of a run. With `here`, it affects only that node.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -23,7 +23,7 @@ static bool has_restarted;
 static int leader_lock;
 
 static bool is(const char *name) { return strstr(behaviours, name); }
-static bool has_broken(const char *name) { return is(name) && access("../restarted", F_OK) == 0; }
+static bool has_broken(const char *name) { return is(name) && (is("here") ? has_restarted : !access("../restarted", F_OK)); }
 
 static int length(const char *path) {
     struct stat status;
@@ -121,8 +121,7 @@ int main(int count, char **arguments) {
     }
 
     signal(SIGPIPE, SIG_IGN);
-    has_restarted = mkdir("started", 0755) != 0;
-    if (has_restarted) mkdir("../restarted", 0755);
+    has_restarted = mkdir("started", 0755) != 0 && mkdir("../restarted", 0755) == 0;
     leader_lock = open("../leader", O_RDONLY | O_CREAT, 0644);
 
     pthread_t thread;

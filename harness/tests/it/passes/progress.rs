@@ -37,12 +37,14 @@ workloads = ["orders"]
 
 /// Two nodes that pass a lock back and forth. `{back}` runs when one starts again.
 const LOCK: &str = r#"
-nodes = 2
 parameters.back = ":"
 faults.recovery_ms = 4000
 output.exclusive.turn = { begin = "enter", end = "leave" }
-node.ports = []
-node.command = ["sh", "-c", """
+
+[group.holder]
+count = 2
+ports = []
+command = ["sh", "-c", """
 mkdir started || {back}
 while sleep 0.1; do [ -e ../leaked ] || flock ../lock sh -c 'echo enter; sleep 0.2; echo leave'; done"""]
 "#;
@@ -77,6 +79,8 @@ fn each_node_key_and_kind_must_work_again() {
          1 --set it=node-refuses => n3 failed every final read for 4 s
          1 --set it=key-stops => no update of key y
          1 --set it=cas-stops => even with the value just read
+         1 --set it=cas-stops,here => n3 completed no `cas`
+         1 --set it=key-stops,here => n3 completed no update of key y
          2 --set it=cas-never => no cas succeeded",
     );
 }

@@ -79,7 +79,7 @@ fn each_kind_of_operation_must_work_again() {
          1 {audit} -w unique-ids --set how=refuse => completed no `generate`
          0 {audit} -w own
          1 {audit} -w own --set how=hang => completed no `write`
-         2 {audit} -w own --set how=refuse => `write` did not succeed"
+         1 {audit} -w own --set how=refuse => declare the operation `refusable`"
     ));
 }
 
@@ -126,9 +126,7 @@ fn the_end_of_a_short_list_follows_the_faults() {
     let place = register("");
     let ended = place.run(&audit).with(0);
     assert!(!format!("{ended:?}").contains("untested"), "{ended:?}");
-    place.run_all(&format!(
-        "2 {audit} --set how=hang => `write` did not succeed"
-    ));
+    place.run_all(&format!("2 {audit} --set how=hang => list more operations"));
 }
 
 #[needs(ptrace)]

@@ -135,7 +135,7 @@ pub(super) fn judge(
 
 /// Brings a run into the form that the checkers expect.
 fn prepare(plan: &Plan, run: &mut EndedRun) {
-    run.convert_earlier_format(plan);
+    run.convert_earlier_format(&plan.settings, plan.nodes);
     if let Some(source) = plan.without_evidence {
         run.discard(source);
     }
@@ -276,7 +276,11 @@ impl Judge<'_> {
         let run = self.run;
         let mut crashes = run.violations.crashes();
         if !crashes.any(|it| matches!(it.occasion, Occasion::Running(_))) {
-            parts.splice(0..0, run.stalls.judge(self.plan, &self.folder, self.lines));
+            parts.splice(
+                0..0,
+                run.stalls
+                    .judge(&self.plan.settings, &self.folder, self.lines),
+            );
         }
 
         match run.ending.answer() {
@@ -316,14 +320,11 @@ impl Judge<'_> {
             .events
             .add_evidence(EventSource::Dump, &replica_sets, &mut evidence);
         // The run has waited for each member, and has a stall for any that is behind.
-        evidence.counts.retain(|it| {
-            !matches!(
-                it,
-                Obligation::NodeEntries {
-                    source: EventSource::Latest,
-                    ..
-                }
-            )
+        evidence.counts.retain(|it| match it {
+            Obligation::NodeEntries { node, source, .. } => {
+                *source != EventSource::Latest && !run.stalls.include(node)
+            }
+            _ => true,
         });
         evidence.effects.extend(files.crashes.effects.clone());
         evidence.omissions.extend(files.crashes.omissions.clone());

@@ -30,6 +30,8 @@ const REFUSALS_MAX: u32 = 20;
 struct KeyRecord {
     successes: u32,
     worked_us: u64,
+    /// The nodes that updated it before the faults ended, and not since.
+    unconfirmed: NodeSet,
     attempts: Attempts,
 }
 
@@ -124,6 +126,7 @@ impl Operations {
         {
             let record = self.keys.entry(key).or_default();
             (record.successes, record.worked_us) = (record.successes + 1, ended.at_us);
+            record.unconfirmed.insert(ended.node);
         }
     }
 
@@ -144,13 +147,16 @@ impl Operations {
             .or_default()
             .add(ended, is_refusal);
 
+        if ended.kind == Kind::Ok {
+            record.keys_after.insert(ended.call.key.clone());
+        }
         if record.refusable != Some(true) || ended.kind == Kind::Ok {
             for key in self.keys_of(&ended.call) {
-                self.keys
-                    .entry(key)
-                    .or_default()
-                    .attempts
-                    .add(ended, is_refusal);
+                let record = self.keys.entry(key).or_default();
+                record.attempts.add(ended, is_refusal);
+                if ended.kind == Kind::Ok {
+                    record.unconfirmed.remove(ended.node);
+                }
             }
         }
     }
@@ -158,6 +164,46 @@ impl Operations {
     /// Requires an attempt at a kind, although the workload may not have drawn it.
     pub(crate) fn expect(&mut self, kind: &'static str) {
         self.kinds.entry(kind).or_default().is_described = true;
+    }
+
+    /// Drops a kind that no node ever gets.
+    pub(crate) fn forget(&mut self, kind: &str) {
+        self.kinds.remove(kind);
+    }
+
+    /// Lists the nodes and the keys at which a kind worked, and has not yet again, although it works elsewhere.
+    pub(crate) fn unconfirmed(&self, kind: &str) -> (NodeSet, Vec<Value>) {
+        let Some(record) = self.kinds.get(kind).filter(|it| it.works()) else {
+            return Default::default();
+        };
+        let is_refused = |node: &NodeId| {
+            record
+                .attempts
+                .get(node)
+                .is_some_and(|it| it.successes == 0 && it.refusals > 0)
+        };
+        let nodes = NodeSet::from_iter(record.worked_us.keys().copied().filter(is_refused));
+        (
+            nodes.and(self.peers()),
+            record
+                .keys
+                .difference(&record.keys_after)
+                .cloned()
+                .collect(),
+        )
+    }
+
+    /// Returns the nodes that accept updates again, if all nodes once accepted them at the same time.
+    fn peers(&self) -> NodeSet {
+        let is_symmetric = self
+            .kinds
+            .values()
+            .any(|it| it.is_update && it.sharing == self.served);
+        if is_symmetric {
+            self.updating()
+        } else {
+            NodeSet::EMPTY
+        }
     }
 
     /// Records that a compare-and-set has failed, although it ran alone and expected the value just read.
@@ -212,11 +258,11 @@ impl Operations {
             .collect()
     }
 
-    /// Returns whether only one node serves at a time.
+    /// Returns whether only one node serves each key at a time.
     pub(crate) fn has_one_server(&self) -> bool {
         self.kinds
             .values()
-            .all(|it| !it.has_several_servers() && it.sharing.is_empty())
+            .all(|it| !self.has_peers(it) && it.sharing.is_empty())
     }
 
     /// Returns whether a node refuses everything after the faults, as a follower does while another node serves.
@@ -261,7 +307,7 @@ impl Operations {
         self.required().flat_map(work).collect()
     }
 
-    /// Lists the keys that were updated before the faults ended, and not since.
+    /// Lists the keys that were updated before the faults ended, and not since: at all, or at one of several peers.
     pub(crate) fn pending_keys(&self) -> BTreeMap<Value, Work> {
         // A key of the user's workload may be meant for a single update.
         let successes_min = 1 + u32::from(self.is_own);
@@ -270,17 +316,28 @@ impl Operations {
                 .kinds
                 .values()
                 .any(|it| it.is_update && it.refusable.is_none());
+        let peers = if self.is_own {
+            NodeSet::EMPTY
+        } else {
+            self.peers()
+        };
         let pending = self.keys.iter().filter(|(_, it)| {
-            it.successes >= successes_min && it.attempts.successes == 0 && it.attempts.refusals == 0
+            let is_open = it.attempts.successes == 0 || !it.unconfirmed.and(peers).is_empty();
+            it.successes >= successes_min && is_open && it.attempts.refusals == 0
         });
 
         let work = |(key, record): (&Value, &KeyRecord)| {
             let attempts = &record.attempts;
+            let nodes = if attempts.successes == 0 {
+                NodeSet::EMPTY
+            } else {
+                record.unconfirmed.and(peers)
+            };
             let blame = Blame::certain_if(!has_undeclared || attempts.unknown == attempts.count);
             let work = Work {
-                detail: (attempts.count > 0).then(|| text_of(&attempts.error)),
+                detail: (attempts.count > attempts.successes).then(|| text_of(&attempts.error)),
                 worked_us: Some(record.worked_us),
-                ..Work::new(Part::Key(text_of(key)), NodeSet::EMPTY, blame)
+                ..Work::new(Part::Key(text_of(key)), nodes, blame)
             };
             (key.clone(), work)
         };
@@ -319,6 +376,15 @@ impl Operations {
                 || record.is_described
                 || !self.is_own && self.declarations.of(kind).is_always_probed
         })
+    }
+
+    /// Returns whether several nodes serve a kind now. Only the probes of a built-in workload share their keys.
+    fn has_peers(&self, record: &Record) -> bool {
+        if self.is_own {
+            record.has_several_servers()
+        } else {
+            record.has_servers_of_one_key()
+        }
     }
 
     fn is_refused_as_usual(&self, record: &Record) -> bool {
@@ -370,17 +436,19 @@ impl Operations {
         }
 
         let worked_us = record.worked_us.get(&node).copied();
+        let is_active = !self.is_own && record.works() && self.peers().contains(node);
         // A standby may refuse an operation, but must answer if standbys do.
         let is_expected = record.sharing.contains(node)
-            || worked_us.is_some() && record.has_servers_of_one_key()
+            || worked_us.is_some() && (record.has_servers_of_one_key() || is_active)
             || attempts.is_silent() && record.works() && record.expects_answer_from(node);
         let is_odd = attempts.is_silent()
-            || record.has_several_servers()
+            || self.has_peers(record)
+            || is_active
             || record.attempts.values().all(|it| it.unknown == it.count);
 
         let blame = if is_expected {
             Blame::Certain
-        } else if worked_us.is_some() && record.has_several_servers() {
+        } else if worked_us.is_some() && self.has_peers(record) {
             Blame::Possible
         } else if is_odd && self.served.contains(node) {
             gap(kind, record, Some(node), attempts)

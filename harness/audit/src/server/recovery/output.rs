@@ -19,8 +19,11 @@ const BACKLOG_MIN: usize = 3;
 /// The number of releases after which a lock is in regular use.
 const RELEASES_MIN: usize = 2;
 
-/// A lock that was idle for this many times its longest interval before the first fault has no more users.
+/// A fault may have stopped a lock if it came within this many of the lock's longest intervals of its last use.
 const IDLE_INTERVALS: u64 = 2;
+
+/// A regular holder may have stopped if others have taken its lock this many times since.
+const MISSED_TURNS: usize = 10;
 
 /// The beginning of the first fault, and the end of the last.
 #[derive(Clone, Copy, Debug)]
@@ -65,10 +68,11 @@ pub(crate) fn expected_workers(jobs: &[&Line], period: FaultPeriod) -> NodeSet {
 }
 
 /// Lists the keys of an `exclusive` property that changed hands regularly, and that nobody has taken after the faults.
-/// Also returns an omission for any other key that is still taken by a process that has ended.
+/// Also returns an omission for a key that may only have no more users, or for a holder that may only be unlucky.
 pub(crate) fn idle_locks(
     property: &str,
     holds: &[Taken],
+    faults_us: &[u64],
     period: FaultPeriod,
 ) -> (Vec<Work>, Option<Omission>) {
     let mut by_key: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -81,9 +85,23 @@ pub(crate) fn idle_locks(
         .max()
         .unwrap_or_default();
 
+    let not_retaken = || Omission::LockNotRetaken {
+        property: property.to_owned(),
+    };
     let (mut pending, mut omission) = (Vec::new(), None);
     for (key, holds) in by_key {
         let last = holds[holds.len() - 1];
+        let (earlier, latest) = holds.split_at(holds.len().saturating_sub(MISSED_TURNS));
+        if let Some(idle) = earlier
+            .iter()
+            .find(|hold| latest.iter().all(|it| it.node != hold.node))
+        {
+            omission = Some(Omission::HolderIdle {
+                node: idle.node.to_string(),
+                property: property.to_owned(),
+            });
+        }
+
         // A key such as the number of a batch is replaced by later ones.
         if last.at_us >= period.healed_us || last.at_us < newest_key_us {
             continue;
@@ -100,12 +118,13 @@ pub(crate) fn idle_locks(
             .map(|it| it[1].at_us.saturating_sub(it[0].at_us))
             .max()
             .unwrap_or_default();
-        let is_retired = last.released_us.is_some()
-            && last.at_us + IDLE_INTERVALS * interval_us < period.first_us;
+        let is_near = |at_us: &u64| at_us.abs_diff(last.at_us) <= IDLE_INTERVALS * interval_us;
+        // Otherwise its users may simply have finished their work.
+        let is_suspect = last.released_us.is_none() || faults_us.iter().any(is_near);
         let is_regular =
             releases.count() >= RELEASES_MIN && holds.len() > holders.len() && holders.len() > 1;
 
-        if is_regular && !is_retired {
+        if is_regular && (is_suspect || is_near(&period.healed_us)) {
             let part = Part::Lock {
                 property: shown(property),
                 key: shown(key),
@@ -118,12 +137,18 @@ pub(crate) fn idle_locks(
             pending.push(Work {
                 detail: Some(format!("{} took it last{end}", last.node)),
                 worked_us: Some(last.at_us),
-                ..Work::new(part, holders, Blame::Certain)
+                ..Work::new(
+                    part,
+                    holders,
+                    if is_suspect {
+                        Blame::Certain
+                    } else {
+                        Blame::Gap(not_retaken())
+                    },
+                )
             });
-        } else if last.released_us.is_none() && !last.is_held {
-            omission = Some(Omission::LockNotRetaken {
-                property: property.to_owned(),
-            });
+        } else if is_regular || last.released_us.is_none() && !last.is_held {
+            omission = Some(not_retaken());
         }
     }
     (pending, omission)

@@ -1,6 +1,7 @@
 //! The parts of a system that must recover, and the work that each has left.
 
 use serde::{Deserialize, Serialize};
+use tribunal_engine::investigate::regression::at_one_node;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_histories::{NodeSet, Value};
 
@@ -55,7 +56,7 @@ impl Part {
     }
 
     /// Returns the text that tells its failures from those of other parts. Regression files store it.
-    pub(crate) fn signature(&self) -> Option<String> {
+    fn signature(&self) -> Option<String> {
         let text = match self {
             Self::FinalReads | Self::Elements | Self::Jobs | Self::Checker(_) => return None,
             Self::Operation(name) => name,
@@ -120,6 +121,15 @@ impl Work {
             detail: None,
             worked_us: None,
         }
+    }
+
+    /// Returns the signature of its failure. Accepting one node that stops serving must not excuse the whole cluster.
+    pub(crate) fn signature(&self) -> Option<String> {
+        let signature = self.part.signature();
+        if matches!(self.part, Part::FinalReads | Part::Operation(_)) && !self.nodes.is_empty() {
+            return Some(at_one_node(&signature.unwrap_or_default()));
+        }
+        signature
     }
 
     /// Ends the wait for it early, because the workload has no operation left for another round.

@@ -283,6 +283,8 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
             // An idle worker may be a standby, and a new member may still be catching up.
             let need = match obligation {
                 Obligation::Worker { .. } | Obligation::NewMemberUpdated => Need::Reported,
+                // The rows of events judge a node that never reports entries.
+                Obligation::ReplicaEntries { .. } if count == 0 => Need::Listed,
                 _ => Need::Required,
             };
             rows.push(Row::new(obligation.clone(), need, count));

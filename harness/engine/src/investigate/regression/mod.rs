@@ -23,7 +23,7 @@ pub use self::needs::{Injected, Needs};
 pub use self::rerun::Rerun;
 pub use self::standing::{Standing, State};
 pub(crate) use self::symptom::as_stored;
-pub use self::symptom::{Symptom, in_group};
+pub use self::symptom::{Symptom, at_one_node, in_group};
 use crate::plan::script::Script;
 
 /// An entry of a regression [file](mod@file).

@@ -39,6 +39,11 @@ pub fn in_group(group: &str, signature: &str) -> String {
     format!("{before}{group}{after}{signature}")
 }
 
+/// Narrows the signature of a hang to one node. The plain signature covers it, as it did in earlier releases.
+pub fn at_one_node(signature: &str) -> String {
+    format!("{signature} at one node").trim_start().to_owned()
+}
+
 /// Returns the verdicts of a run's checkers.
 pub(super) fn parts(verdict: &Verdict) -> &[Verdict] {
     if verdict
@@ -130,7 +135,9 @@ impl Symptom {
 
     /// Returns whether a bug with this symptom explains another. A stale read never explains a lost write.
     pub fn covers(&self, other: &Self) -> bool {
-        self == other || self.group() == *other || self.lacks_group_of(other)
+        let is_narrower =
+            self.property == other.property && at_one_node(&self.detail) == other.detail;
+        self == other || is_narrower || self.group() == *other || self.lacks_group_of(other)
     }
 
     /// Returns whether another symptom only adds [its group](in_group), which earlier releases did not record.

@@ -73,11 +73,10 @@ pub enum EventSource {
 }
 
 impl EventSource {
-    fn scope(self) -> Scope {
-        if self == Self::Latest {
-            Scope::EveryRun
-        } else {
-            Scope::SomeRun
+    fn scope(self, event: Option<&str>) -> Scope {
+        match (self, event) {
+            (Self::Latest | Self::Dump, None) => Scope::EveryRun,
+            _ => Scope::SomeRun,
         }
     }
 }

@@ -66,7 +66,7 @@ table! {
             "no {names} succeeded at a node after its restart: see the logs, or raise --time-limit";
         ExitStatus { node: String } => SomeRun, Some(Nodes),
             "the exit status of {names} was never seen, so a crash could go unnoticed: see its log";
-        Worker { node: String } => SomeRun, Some(Nodes),
+        Worker { node: String } => EveryRun, Some(Nodes),
             "{names} finished no job, unlike other workers: see the logs, or raise --rate";
 
         Success => SomeRun, Some(Operations),
@@ -104,8 +104,10 @@ table! {
             "the events of one node cannot be compared: supply those of all nodes";
         NodeEvents { node: String } => SomeRun, Some(Operations),
             "there are no events of {names}";
-        NodeEntries { node: String, source: EventSource, event: Option<String> } => source.scope(), Some(Operations),
+        NodeEntries { node: String, source: EventSource, event: Option<String> } => source.scope(event.as_deref()), Some(Operations),
             "{}", unreported(names, *source, event.as_deref());
+        ReplicaEntries { node: String } => EveryRun, None,
+            "{node} reported no entry, so it may be stuck: see its log, or raise faults.recovery_ms";
         EventProperty { name: String } => SomeRun, Some(Operations),
             "“{names}” never had anything to check: report its events, or run longer";
         EventGroups => SomeRun, Some(Operations),
@@ -224,7 +226,9 @@ table! {
         WorkerIdle { node: String } => EveryRun, None,
             "{node} finished no job after the faults of a run, but other workers left none waiting: see its log";
         LockNotRetaken { property: String } => EveryRun, None,
-            "in a run, nobody took “{property}” after its holder had ended: see the logs, or raise --time-limit";
+            "in a run, nobody took “{property}” at the end, so it may be stuck: see the logs";
+        HolderIdle { node: String, property: String } => EveryRun, None,
+            "in a run, {node} stopped taking “{property}” while others went on: see its log";
         StabilityUnchecked { checker: String, held_s: u64, has_expired: bool } => EveryRun, None,
             "`{checker}` held for {held_s} s, and {}: set `stable_ms` to the time for which it must stay true", if *has_expired { "its results then disappeared" } else { "was not watched for longer" };
         LogTruncated { has_properties: bool } => EveryRun, has_properties.then_some(Operations),

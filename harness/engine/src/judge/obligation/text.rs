@@ -132,7 +132,7 @@ pub(super) fn not_recovered(node: Option<&str>, error: &str, has_never_worked: b
     }
     let place = node.map_or(String::new(), |node| format!(" at {node}"));
     format!(
-        "did not succeed{place} at the end of the run ({error}): if recovery takes longer, raise faults.recovery_ms"
+        "did not succeed{place} at the end of the run ({error}): waive that if it is expected, or raise faults.recovery_ms"
     )
 }
 

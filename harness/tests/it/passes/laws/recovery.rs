@@ -62,13 +62,12 @@ fn neither_more_seeds_nor_waivers_hide_a_part_that_has_stopped() {
 fn a_search_passes_only_if_it_has_exercised_each_promise() {
     let place = store("");
     let subject = place.read("parts.toml");
-    let mut codes = Vec::new();
     for case in 0..CASES {
         let mut draw = draw(case);
         // The nodes have no connections to reset.
-        let (fault, event) = [("reset", None), ("clock", Some("clock"))][case as usize % 2];
+        let fault = ["reset", "clock"][case as usize % 2];
         let (behaviour, runs) = (
-            draw.pick(&["works", "works", "cas-never"]),
+            ["works", "cas-never"][case as usize / 3],
             draw.between(1, 3),
         );
         place.write(
@@ -79,13 +78,14 @@ fn a_search_passes_only_if_it_has_exercised_each_promise() {
             "{AUDIT} --shrink off --set it={behaviour} --runs {runs}"
         ));
 
-        let faults = place.json("verdict.json")["conclusion"]["totals"].to_string();
-        let is_exercised = event.is_some_and(|it| faults.contains(it)) && *behaviour == "works";
-        assert!(
-            is_exercised || ended.code == Some(2),
+        let totals = place.json("verdict.json")["conclusion"]["totals"].take();
+        let mut faults = totals["faults"].as_object().unwrap().iter();
+        let is_exercised = faults.any(|(name, count)| name.contains(fault) && count != 0)
+            && totals["coverage"]["kv"]["operations"]["cas"]["ok"] != 0;
+        assert_eq!(
+            ended.code,
+            Some(if is_exercised { 0 } else { 2 }),
             "{fault}, {behaviour}: {ended:?}"
         );
-        codes.push(ended.code);
     }
-    assert!(!codes.contains(&Some(1)), "the store is correct");
 }

@@ -39,6 +39,7 @@ impl Recovery<'_> {
         let log = &self.cluster.run.log;
         FaultPeriod {
             first_us: log.injected().first().map_or(log.healed_us(), |it| it.0),
+
             healed_us: log.healed_us(),
         }
     }
@@ -142,6 +143,7 @@ impl Recovery<'_> {
             return;
         }
 
+        let faults_us = Vec::from_iter(self.cluster.run.log.injected().iter().map(|it| it.0));
         let mut omissions = Vec::new();
         self.pursue_if_healthy(self.watch(), |this| {
             let lines = this.lines();
@@ -149,8 +151,14 @@ impl Recovery<'_> {
             let is_running =
                 |line: &Line| this.cluster.nodes[line.node].log_start as usize <= line.life.offset;
             let locks = settings.output.exclusive.iter();
-            let locks = locks
-                .map(|it| idle_locks(it.name, &exclusive::taken(it, &output, is_running), period));
+            let locks = locks.map(|it| {
+                idle_locks(
+                    it.name,
+                    &exclusive::taken(it, &output, is_running),
+                    &faults_us,
+                    period,
+                )
+            });
 
             let pending: Vec<Vec<Work>>;
             (pending, omissions) = locks.unzip();

@@ -187,6 +187,7 @@ impl Cluster {
             stalls,
             are_provable: can_prove_stall(run),
             is_abandoned: run.recovery.is_abandoned,
+            has_own_workload: run.plan.has_own_workload(),
             client_nodes: self.clients.client_nodes(run).into_iter().collect(),
             exited: nodes.ids().filter(has_exited).collect(),
             threads: std::mem::take(&mut self.recovered.threads),

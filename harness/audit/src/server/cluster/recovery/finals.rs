@@ -73,6 +73,7 @@ impl Recovery<'_> {
         let (first_event, delay_us) = (log.events().len(), self.now_us() - log.healed_us());
         self.finals.start = self.attempts().len();
         self.perform(finals.clone());
+        let mut last_event = self.cluster.run.log.events().len();
 
         if !self.pending_finals().is_empty() {
             self.pursue(watch, Self::retry_finals);
@@ -84,10 +85,14 @@ impl Recovery<'_> {
             if are_repeatable && !self.is_hung() && !self.cluster.run.recovery.is_abandoned {
                 self.perform(finals);
             }
+            // A script that hangs makes its own retries.
+            if !self.is_hung() {
+                last_event = self.cluster.run.log.events().len();
+            }
         }
 
         self.finals.end = self.attempts().len();
-        self.cluster.recovered.finals = first_event..self.cluster.run.log.events().len();
+        self.cluster.recovered.finals = first_event..last_event;
         self.cluster.recovered.finals_delay_us = delay_us;
     }
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use tribunal_checkers::properties::events::ReplicaPosition;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::obligation::{Obligation, Omission};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_histories::{Kind, NodeSet};
 use tribunal_protocols::draw::{Domain, Draw};
@@ -26,7 +26,7 @@ const CHECKED_PPM: u32 = 250_000;
 /// The size from which a set of replicas may do without one.
 const REPLICAS_MIN: usize = 3;
 
-/// A trial of an outage gets the usual limit, divided by this.
+/// A wait that cannot prove a stall gets the usual limit, divided by this.
 const TRIAL_DIVISOR: u64 = 5;
 
 /// The number of updates after which dumps that never change are given up on. They may show only snapshots.
@@ -44,6 +44,55 @@ impl Recovery<'_> {
 
     fn printed_positions(&mut self) -> Vec<ReplicaPosition> {
         self.cluster.nodes.poll_replicas(&self.cluster.run)
+    }
+
+    /// Waits a little for the replicas that have reported no entry, unlike others. They may be witnesses, unless another run
+    /// shows otherwise.
+    pub(super) fn await_first_entries(&mut self) {
+        let run = &self.cluster.run;
+        if run.log.injected().is_empty() || run.plan.trial.is_some() {
+            return;
+        }
+        let sets = run
+            .plan
+            .replica_sets(NodeSet::EMPTY)
+            .into_iter()
+            .map(NodeSet::from_iter);
+        let reporting = self.reporting();
+        let replicas = sets
+            .filter(|it| !it.and(reporting).is_empty())
+            .flat_map(NodeSet::iter);
+        let replicas = self.members().and(replicas.collect());
+
+        self.pursue_if_healthy(
+            Watch::new(self.now_us(), self.limit_us() / TRIAL_DIVISOR),
+            |this| {
+                let silent = replicas.without(this.reporting());
+                if !silent.is_empty() {
+                    this.update();
+                }
+                silent
+                    .iter()
+                    .map(|node| Work::new(Part::Replica(None), NodeSet::of(node), Blame::Deferred))
+                    .collect()
+            },
+        );
+
+        let (reporting, is_complete) = (self.reporting(), self.can_probe());
+        for node in replicas.iter().filter(|_| is_complete) {
+            let obligation = Obligation::ReplicaEntries {
+                node: node.to_string(),
+            };
+            self.cluster
+                .run
+                .evidence
+                .counts
+                .add(obligation, reporting.contains(node).into());
+        }
+    }
+
+    fn reporting(&mut self) -> NodeSet {
+        self.printed_positions().iter().map(|it| it.node).collect()
     }
 
     /// Waits until the events of each replica have reached the newest entry.
@@ -75,7 +124,7 @@ impl Recovery<'_> {
         self.are_clients_done = false;
 
         if self.checks_hidden_followers() {
-            let reporting = NodeSet::from_iter(self.printed_positions().iter().map(|it| it.node));
+            let reporting = self.reporting();
             let sets = self
                 .cluster
                 .run
@@ -211,7 +260,7 @@ impl Recovery<'_> {
             let trial_us = self.limit_us() / TRIAL_DIVISOR;
             if self.stall_without(outage, trial_us).is_none()
                 || !was_survived
-                    && control.is_none_or(|it| self.stall_without(*it, trial_us).is_none())
+                    && control.is_none_or(|it| self.stall_without(*it, self.limit_us()).is_none())
             {
                 return;
             }

@@ -9,6 +9,7 @@
 //! A script contains only the first final reads. Each run draws the rest anew, so shrinking cannot remove it.
 
 mod background;
+mod cas;
 mod conclusion;
 mod eventually;
 mod finals;
@@ -131,6 +132,8 @@ impl<'a> Recovery<'a> {
         self.probe_operations();
         self.probe_keys();
         if !self.needs_operator() {
+            self.probe_cas();
+            self.await_first_entries();
             self.await_replicas();
             self.await_workers();
             self.await_locks();

@@ -85,7 +85,7 @@ impl Recovery<'_> {
         ))
     }
 
-    fn call_drawn(
+    pub(super) fn call_drawn(
         &mut self,
         node: NodeId,
         is_suitable: impl Fn(&Operations, &Call) -> bool,
@@ -124,13 +124,19 @@ impl Recovery<'_> {
             return;
         }
         let run = &mut self.cluster.run;
+        let described = run.plan.described_operations();
         for kind in run
             .plan
-            .described_operations()
-            .into_iter()
-            .filter(|_| !run.is_scripted)
+            .workload
+            .expected
+            .iter()
+            .filter(|_| run.plan.uses_operation_tables())
         {
-            run.recovery.operations.expect(kind);
+            if !described.contains(kind) {
+                run.recovery.operations.forget(kind);
+            } else if !run.is_scripted {
+                run.recovery.operations.expect(kind);
+            }
         }
 
         // The end of a short list was reserved for now, and is made in order.
@@ -247,54 +253,14 @@ impl Recovery<'_> {
     fn cure_refusals(&mut self, nodes: NodeSet) {
         let declarations = self.cluster.run.plan.declarations();
         for kind in self.operations().refused_kinds() {
-            let is_exact = declarations.of(kind).effect == Effect::CompareAndSet
-                && self.probe_exact_cas(kind).is_some();
+            let is_exact =
+                declarations.of(kind).effect == Effect::CompareAndSet && self.retry_cas(kind);
             if !is_exact {
                 let changes =
                     Vec::from_iter(nodes.iter().filter_map(|node| self.draw(node, |_| true)));
                 self.call(changes);
             }
         }
-    }
-
-    /// Reads a key, and makes a compare-and-set that expects its value. Returns `None` if that was not possible.
-    fn probe_exact_cas(&mut self, kind: &'static str) -> Option<()> {
-        let declarations = self.cluster.run.plan.declarations();
-        let is_accepted =
-            |it: &&Ended| it.kind == Kind::Ok && self.operations().is_reliable_update(&it.call);
-        let node = self.attempts().iter().rfind(is_accepted).map(|it| it.node);
-        let node = node.or_else(|| self.next_of(self.client_nodes()))?;
-        let (thread, mut cas) = self.draw(node, |it| it.function == kind)?;
-        let (_, read) = self.draw(node, |it| declarations.is_read(it) && it.key == cas.key)?;
-
-        let read = |this: &mut Self| {
-            this.call([(thread, read.clone())])
-                .pop()
-                .filter(|it| it.kind == Kind::Ok)
-        };
-        let mut value = read(self)?.value;
-        if value.is_nil() {
-            self.call_drawn(node, |operations, it| {
-                operations.is_reliable_update(it) && it.key == cas.key
-            })?;
-            value = Some(read(self)?.value).filter(|it| !it.is_nil())?;
-        }
-        // The user's read may return more than the value.
-        let new = cas
-            .value
-            .as_items()?
-            .last()
-            .filter(|it| it.as_items().is_some() == value.as_items().is_some())?;
-        cas.value = Value::list([value, new.clone()]);
-
-        if self.call([(thread, cas)]).pop()?.kind == Kind::Fail {
-            self.cluster
-                .run
-                .recovery
-                .operations
-                .note_wrong_refusal(kind);
-        }
-        Some(())
     }
 
     pub(super) fn probe_keys(&mut self) {
@@ -315,7 +281,7 @@ impl Recovery<'_> {
             .operations()
             .pending_keys()
             .into_values()
-            .find(|it| it.detail.is_some());
+            .find(|it| it.detail.is_some() && it.nodes.is_empty());
         if let Some(Work {
             part: Part::Key(key),
             ..
@@ -336,14 +302,16 @@ impl Recovery<'_> {
             self.operations().updating(),
             self.client_nodes().and(self.members()),
         );
-        let mut tried = BTreeSet::new();
+        let mut failed = BTreeSet::new();
 
         for node in nodes
             .and(updating)
             .iter()
             .chain(nodes.without(updating).iter())
         {
-            let mut untried = BTreeSet::from_iter(self.operations().pending_keys().into_keys());
+            let mut pending = self.operations().pending_keys();
+            pending.retain(|_, it| it.nodes.is_empty() || it.nodes.contains(node));
+            let mut untried = BTreeSet::from_iter(pending.into_keys());
             let mut failures = 0;
             while !untried.is_empty() && failures < FAILING_KEYS_MAX {
                 // The same keys are retried in each round, so that their deadlines can pass.
@@ -363,13 +331,13 @@ impl Recovery<'_> {
                 failures += usize::from(ended.kind != Kind::Ok);
                 for key in self.operations().keys_of(&ended.call) {
                     untried.remove(&key);
-                    tried.insert(key);
+                    failed.extend((ended.kind != Kind::Ok).then_some(key));
                 }
             }
         }
 
         let mut pending = self.operations().pending_keys();
-        pending.retain(|key, _| tried.contains(key));
+        pending.retain(|key, _| failed.contains(key));
         pending.into_values().collect()
     }
 }

@@ -92,6 +92,7 @@ pub(super) struct Record {
     first_server: Option<NodeId>,
 
     pub(super) attempts: BTreeMap<NodeId, Attempts>,
+    pub(super) keys_after: BTreeSet<Value>,
     pub(super) wrong_refusals: u32,
 }
 

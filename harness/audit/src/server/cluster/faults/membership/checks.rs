@@ -241,7 +241,8 @@ impl Operator {
         let mut watch = Watch::new(run.now_us(), limit_us);
         run.membership.is_final = false;
 
-        for (kind, node) in repeatable_changes(run).into_iter().cycle() {
+        let (changes, blame) = further_changes(run);
+        for (kind, node) in changes.into_iter().cycle() {
             let (began_us, change) = (run.now_us(), kind.at(NodeSet::of(node)));
             clients.log(run).record(&change);
             run.membership.roster.push(kind, node);
@@ -259,7 +260,7 @@ impl Operator {
             let detail = Some(format!("it kept refusing to {change}"));
             let work = Work {
                 detail,
-                ..Work::new(Part::MemberChange, NodeSet::EMPTY, Blame::Certain)
+                ..Work::new(Part::MemberChange, NodeSet::EMPTY, blame.clone())
             };
             if let Step::End(stalls) = watch.observe(began_us, run.now_us(), &[work]) {
                 run.recovery.stalls.extend(stalls);
@@ -340,23 +341,35 @@ fn fail_refused_changes(
     }
 }
 
-/// Lists the changes of one node that are possible now, of the kinds that have worked in this run.
-fn repeatable_changes(run: &RunContext) -> Vec<(MemberChange, NodeId)> {
-    let kinds = [
-        (MemberChange::AddEmpty, Effect::MembersAdded),
-        (MemberChange::Remove, Effect::MembersRemoved),
-    ];
-    let worked = kinds
-        .into_iter()
-        .filter(|it| run.evidence.effect(it.1) > Some(0));
-    let changes = worked.flat_map(|(kind, _)| {
-        let possible = move |node| {
-            Some((
-                possible_change(run, kind, NodeSet::of(node))?.member_change()?,
-                node,
-            ))
+/// Lists the changes of one node that are possible now, if any change has worked in this run. The blame for refusing all of
+/// them is certain if they are of the kinds that have worked.
+fn further_changes(run: &RunContext) -> (Vec<(MemberChange, NodeId)>, Blame) {
+    let has_worked = |kind: MemberChange| {
+        let effect = if kind.is_addition() {
+            Effect::MembersAdded
+        } else {
+            Effect::MembersRemoved
         };
-        run.membership.pool.iter().filter_map(possible)
-    });
-    changes.collect()
+        run.evidence.effect(effect) > Some(0)
+    };
+    let kinds = [MemberChange::AddEmpty, MemberChange::Remove];
+    let changes = kinds
+        .into_iter()
+        .filter(|_| kinds.into_iter().any(has_worked))
+        .flat_map(|kind| {
+            let possible = move |node| {
+                Some((
+                    possible_change(run, kind, NodeSet::of(node))?.member_change()?,
+                    node,
+                ))
+            };
+            run.membership.pool.iter().filter_map(possible)
+        });
+
+    let (proven, others): (Vec<_>, Vec<_>) = changes.partition(|it| has_worked(it.0));
+    if proven.is_empty() {
+        (others, Blame::Possible)
+    } else {
+        (proven, Blame::Certain)
+    }
 }
