@@ -161,16 +161,17 @@ impl Recovery<'_> {
     fn checks_hidden_followers(&self) -> bool {
         let run = &self.cluster.run;
         let settings = &run.plan.settings;
-        // Jobs and locks would be affected by operations and faults that their checks do not know of.
-        let has_keyed =
-            settings.tables.output.eventually_ms.is_some() || !settings.output.exclusive.is_empty();
+        // Jobs, locks and the files that the user's checkers may read would show operations that the history lacks.
+        let would_notice = !settings.tables.checker.is_empty()
+            || settings.tables.output.eventually_ms.is_some()
+            || !settings.output.exclusive.is_empty();
         // Many runs of a search share the seed of their warm-up.
         let is_drawn =
             || Draw::keyed(run.seed, Domain::Nemesis, run.log.digest().0, 1).chance(CHECKED_PPM);
 
         patience::can_prove_stall(run)
             && self.fresh.is_some()
-            && !has_keyed
+            && !would_notice
             && !run.log.injected().is_empty()
             && (run.is_scripted || !run.profile.has_overlap || is_drawn())
     }

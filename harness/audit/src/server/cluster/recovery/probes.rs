@@ -16,8 +16,8 @@ use crate::server::recovery::{Ended, Part, Work};
 /// example, a client commits an offset only after a poll has returned a message.
 const DETOURS_MAX: u32 = 100;
 
-/// Limit on the failing keys that are tried in one round.
-const FAILING_KEYS_MAX: usize = 3;
+/// Limit on the updates of keys without a known outcome, for each node and round.
+const UNKNOWN_KEYS_MAX: usize = 3;
 
 /// The state of one node's probes.
 #[derive(Default)]
@@ -287,6 +287,7 @@ impl Recovery<'_> {
             ..
         }) = failed
             && !has_stalled
+            && self.can_probe()
         {
             self.cluster
                 .run
@@ -297,47 +298,58 @@ impl Recovery<'_> {
 
     /// Tries to update each pending key, at one node after another. Returns the work of those that have failed.
     fn update_keys(&mut self) -> Vec<Work> {
-        let declarations = self.cluster.run.plan.declarations();
         let (updating, nodes) = (
             self.operations().updating(),
             self.client_nodes().and(self.members()),
         );
         let mut failed = BTreeSet::new();
-
-        for node in nodes
-            .and(updating)
-            .iter()
-            .chain(nodes.without(updating).iter())
-        {
-            let mut pending = self.operations().pending_keys();
-            pending.retain(|_, it| it.nodes.is_empty() || it.nodes.contains(node));
-            let mut untried = BTreeSet::from_iter(pending.into_keys());
-            let mut failures = 0;
-            while !untried.is_empty() && failures < FAILING_KEYS_MAX {
-                // The same keys are retried in each round, so that their deadlines can pass.
-                let next =
-                    Vec::from_iter(untried.iter().take(FAILING_KEYS_MAX - failures).cloned());
-                let updates = |keys: &dyn Fn(&Value) -> bool, call: &Call| {
-                    !declarations.of(call.function).may_be_refused()
-                        && self.operations().keys_of(call).iter().any(keys)
-                };
-                let call = self.draw(node, |it| updates(&|key| next.contains(key), it));
-                let call = call
-                    .or_else(|| self.draw(node, |it| updates(&|key| untried.contains(key), it)));
-                let Some(ended) = self.call(call).pop() else {
-                    break;
-                };
-
-                failures += usize::from(ended.kind != Kind::Ok);
-                for key in self.operations().keys_of(&ended.call) {
-                    untried.remove(&key);
-                    failed.extend((ended.kind != Kind::Ok).then_some(key));
-                }
+        let mut left = usize::MAX;
+        // A node may have given up before it came to its own keys.
+        while std::mem::replace(&mut left, self.operations().pending_keys().len()) > left {
+            for node in nodes
+                .and(updating)
+                .iter()
+                .chain(nodes.without(updating).iter())
+            {
+                failed.extend(self.update_keys_at(node));
             }
         }
 
         let mut pending = self.operations().pending_keys();
         pending.retain(|key, _| failed.contains(key));
         pending.into_values().collect()
+    }
+
+    /// Tries the pending keys at one node, and returns those that have failed.
+    fn update_keys_at(&mut self, node: NodeId) -> Vec<Value> {
+        let declarations = self.cluster.run.plan.declarations();
+        let mut untried = self.operations().pending_keys();
+        untried.retain(|_, it| it.nodes.is_empty() || it.nodes.contains(node));
+
+        let (mut failed, mut unknown) = (Vec::new(), 0);
+        while !untried.is_empty() && unknown < UNKNOWN_KEYS_MAX {
+            let draw = |is_wanted: &dyn Fn(&Value) -> bool| {
+                self.draw(node, |it| {
+                    !declarations.of(it.function).may_be_refused()
+                        && self.operations().keys_of(it).iter().any(is_wanted)
+                })
+            };
+            // The same keys are retried first in each round, so that their deadlines can pass.
+            let retry = untried
+                .iter()
+                .find(|it| it.1.detail.is_some())
+                .and_then(|(first, _)| draw(&|key| key == first));
+            let call = retry.or_else(|| draw(&|key| untried.contains_key(key)));
+            let Some(ended) = self.call(call).pop() else {
+                break;
+            };
+
+            unknown += usize::from(ended.kind == Kind::Info);
+            for key in self.operations().keys_of(&ended.call) {
+                untried.remove(&key);
+                failed.extend((ended.kind != Kind::Ok).then_some(key));
+            }
+        }
+        failed
     }
 }

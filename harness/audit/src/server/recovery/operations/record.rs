@@ -12,6 +12,16 @@ const PEERS_MIN: usize = 3;
 /// The number of exact compare-and-sets that must fail. A read may be stale for a while.
 const WRONG_REFUSALS_MIN: u32 = 3;
 
+/// Parts of the messages with which clients report that they did not reach a node.
+const NETWORK_ERRORS: [&str; 6] = [
+    "connection",
+    "not connect",
+    "to connect",
+    "econnre",
+    "timeout",
+    "timed out",
+];
+
 /// The attempts at one node or one key, after the faults.
 #[derive(Debug, Default)]
 pub(super) struct Attempts {
@@ -29,7 +39,7 @@ pub(super) struct Attempts {
     has_declined: bool,
 }
 
-/// Returns whether the node itself has answered. Clients name a failure to connect only in their own words.
+/// Returns whether the node itself has answered.
 fn is_answered(ended: &Ended) -> bool {
     let error = ended
         .value
@@ -37,10 +47,7 @@ fn is_answered(ended: &Ended) -> bool {
         .filter(|_| ended.kind != Kind::Ok)
         .unwrap_or_default()
         .to_ascii_lowercase();
-    !ended.is_timeout
-        && !["connect", "econn", "timeout", "timed out"]
-            .iter()
-            .any(|it| error.contains(it))
+    !ended.is_timeout && !NETWORK_ERRORS.iter().any(|it| error.contains(it))
 }
 
 impl Attempts {
