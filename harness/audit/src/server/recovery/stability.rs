@@ -32,12 +32,24 @@ pub(crate) struct Stability {
     pub(crate) until_us: u64,
     /// The time from which results may expire, unless the subject says how long they must stay.
     pub(crate) expiry_us: Option<u64>,
-    /// The number of results when it last held.
-    pub(crate) results: usize,
-    pub(crate) failures: u32,
+    /// The last round in which it held, and the number of results then.
+    held_us: u64,
+    results: usize,
+    failures: u32,
 }
 
 impl Stability {
+    pub(crate) fn new(since_us: u64, until_us: u64, expiry_us: Option<u64>) -> Self {
+        Self {
+            since_us,
+            until_us,
+            expiry_us,
+            held_us: since_us,
+            results: 0,
+            failures: 0,
+        }
+    }
+
     /// Takes a round that began at this time, and read this many results.
     pub(crate) fn observe(
         &mut self,
@@ -47,11 +59,12 @@ impl Stability {
     ) -> Option<Outcome> {
         let is_last = began_us >= self.until_us;
         if holds {
-            (self.results, self.failures) = (results, 0);
+            (self.held_us, self.results, self.failures) = (began_us, results, 0);
             return is_last.then_some(Outcome::Held);
         }
 
-        let may_have_expired = self.failures == 0 && self.expiry_us.is_some_and(|it| began_us > it);
+        let may_have_expired =
+            self.failures == 0 && self.expiry_us.is_some_and(|it| self.held_us >= it);
         if may_have_expired && results < self.results {
             return Some(Outcome::Expired);
         }
@@ -111,13 +124,7 @@ mod tests {
             ("hhhmm", None, Outcome::Lapsed),
             ("hhhhd", Some(2), Outcome::Lapsed),
         ] {
-            let mut stability = Stability {
-                since_us: 0,
-                until_us: 4,
-                expiry_us,
-                results: 0,
-                failures: 0,
-            };
+            let mut stability = Stability::new(0, 4, expiry_us);
             let mut timed = rounds.chars().zip(0..);
             let outcome = timed.find_map(|(it, at_us)| {
                 stability.observe(at_us, it == 'h', usize::from(it != 'm'))

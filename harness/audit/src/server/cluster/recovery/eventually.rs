@@ -205,6 +205,16 @@ impl Recovery<'_> {
             checker.state = State::Holding(self.stability(checker, round), round.wait);
         }
 
+        self.decide(checker, round, has_changed)
+    }
+
+    /// Ends the wait of a checker that has seen a round, or sets the time of its next round.
+    fn decide(
+        &mut self,
+        checker: &mut Awaited<'_>,
+        round: &Round,
+        has_changed: bool,
+    ) -> Option<Wait> {
         let (now_us, name) = (self.now_us(), checker.name.to_owned());
         let run = &mut self.cluster.run;
         match &mut checker.state {
@@ -241,7 +251,7 @@ impl Recovery<'_> {
             State::Holding(stability, held) => {
                 checker.due_us = stability
                     .expiry_us
-                    .filter(|it| *it > now_us)
+                    .filter(|it| *it > round.began_us)
                     .unwrap_or(u64::MAX)
                     .min(stability.until_us);
                 if checker.objection.is_none() {
@@ -289,12 +299,6 @@ impl Recovery<'_> {
                 Some(since_us + STABLE_US),
             ),
         };
-        Stability {
-            since_us,
-            until_us,
-            expiry_us,
-            results: 0,
-            failures: 0,
-        }
+        Stability::new(since_us, until_us, expiry_us)
     }
 }
