@@ -121,6 +121,7 @@ impl Sweep {
 }
 
 /// What a worker tells the caller's thread.
+#[expect(clippy::large_enum_variant, reason = "each run sends one of each")]
 enum Message {
     /// A run has begun. Setting the flag stops it.
     Began(Arc<AtomicBool>),

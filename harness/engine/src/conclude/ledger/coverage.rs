@@ -207,6 +207,7 @@ mod tests {
             last: ended(3, 0, 0),
             succeeded_us: Some(9_000_000),
             error: Value::text("timeout"),
+            is_standby: false,
             silence: None,
         };
         let operations = ["read", "write", "cas", "delete"];

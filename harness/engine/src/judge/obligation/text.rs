@@ -29,18 +29,7 @@ impl fmt::Display for Unmet {
                 };
                 format!("{}: {}{advice}", self.missing(), outcomes(*ended))
             }
-            Cause::Silent {
-                node,
-                since_us,
-                error,
-                logs,
-                ..
-            } => {
-                let when = since_us.map(|it| format!(" after second {}", it / 1_000_000));
-                let error = error.as_ref().map(|error| format!(" ({error})"));
-                let (when, error) = (when.unwrap_or_default(), error.unwrap_or_default());
-                format!("no client of {node} succeeded{when}{error}: {logs}")
-            }
+            Cause::Silent { node, since_us, error, logs, .. } => silent(node, *since_us, error.as_deref(), logs),
             Cause::Standby => format!("{} only refused requests, as followers or standbys do", self.names()),
             Cause::MissedBy(runs) => format!("in {}, {}", counted(*runs, "run"), self.missing()),
             Cause::TooShort { faults, remedy } => {
@@ -122,6 +111,14 @@ impl fmt::Display for SkippedCrash {
         };
         f.write_str(reason)
     }
+}
+
+fn silent(node: &str, since_us: Option<u64>, error: Option<&str>, logs: &str) -> String {
+    let when = since_us.map_or(String::new(), |it| {
+        format!(" after second {}", it / 1_000_000)
+    });
+    let error = error.map_or(String::new(), |error| format!(" ({error})"));
+    format!("no client of {node} succeeded{when}{error}: {logs}")
 }
 
 pub(super) fn not_recovered(node: Option<&str>, error: &str, has_never_worked: bool) -> String {

@@ -163,12 +163,13 @@ struct ShardArgs {
     command: Vec<String>,
 }
 
+fn read(directory: &Path) -> Result<(ShardPlan, Merged), Failure> {
+    let plan = ShardPlan::read(directory)?;
+    let merged = Merged::read(&plan, directory)?;
+    Ok((plan, merged))
+}
+
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
-    let read = |directory: &Path| -> Result<_, Failure> {
-        let plan = ShardPlan::read(directory)?;
-        let merged = Merged::read(&plan, directory)?;
-        Ok((plan, merged))
-    };
     match &args.command {
         CampaignCommand::Plan(args) => {
             let plan = ShardPlan::new(&args.command, &args.grid, args.shards as usize, resolved)?;
