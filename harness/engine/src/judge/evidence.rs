@@ -77,7 +77,7 @@ pub struct Evidence {
     /// The counts for obligations that the other fields do not cover.
     #[serde(default)]
     pub counts: Counts,
-    /// For each obligation that every run must meet, the number of runs that did not.
+    /// For each obligation that every run must meet, the lowest seed that did not.
     #[serde(default)]
     pub missed: Counts,
     /// What was left out.
@@ -126,7 +126,7 @@ impl Evidence {
             .iter()
             .filter(|it| it.1 == 0 && it.0.scope() == Scope::EveryRun)
         {
-            self.missed.add(obligation.clone(), 1);
+            self.missed.keep_lowest(obligation.clone(), seed);
         }
         self.assertions.add_run(seed, &run.assertions);
     }
@@ -139,8 +139,8 @@ impl Evidence {
         for (obligation, count) in run.counts.iter() {
             self.counts.add(obligation.clone(), count);
         }
-        for (obligation, runs) in run.missed.iter() {
-            self.missed.add(obligation.clone(), runs);
+        for (obligation, seed) in run.missed.iter() {
+            self.missed.keep_lowest(obligation.clone(), seed);
         }
         self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {

@@ -53,6 +53,21 @@ fn only_real_changes_count() {
 
 #[needs(cc, ptrace)]
 #[test]
+fn another_run_does_not_make_up_for_refused_changes() {
+    let script = "shift; [ {seed} = 1 ] && exec $0 refuses $@; exec $0 works $@";
+    let subject = SUBJECT.replace(
+        "command = [",
+        &format!("command = ['sh', '-c', '{script}', "),
+    );
+    audits(
+        &cluster(),
+        &format!("{subject}{REPLACE_N1}"),
+        "2 --seeds 0..2 --accept-untested nodes,faults => in seed 1, the cluster refused every change",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn an_accepted_violation_does_not_hide_a_stuck_change() {
     let (place, flags) = (
         cluster(),

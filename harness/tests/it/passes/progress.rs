@@ -147,6 +147,18 @@ fn a_stuck_replica_is_shrunk_kept_and_accepted() {
 
 #[needs(cc, ptrace)]
 #[test]
+fn an_accepted_stuck_node_excuses_no_stuck_cluster() {
+    let place = store(&restart("n3"));
+    audits(&place, "1 --set it=cas-stops,here");
+    place.run("keep --accept known").with(0);
+    audits(
+        &place,
+        "1 --set it=cas-stops => the cluster completed no `cas`",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn an_invalid_run_waits_only_if_failures_are_accepted() {
     let place = store(&format!(
         "[output]\nnever.complaint = 'cannot'\n{}",

@@ -139,10 +139,11 @@ fn resolve_needs(rows: &mut [Row], subjects: &[Description], evidence: &Evidence
             };
         }
 
-        let runs = evidence.missed.get(&row.obligation);
-        *row = row
-            .clone()
-            .unless((runs > 0 && row.is_met()).then_some(Cause::MissedBy(runs)));
+        let seed = evidence
+            .missed
+            .find(&row.obligation)
+            .filter(|_| row.is_met());
+        *row = row.clone().unless(seed.map(Cause::MissedBy));
     }
 }
 
@@ -283,8 +284,10 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
             // An idle worker may be a standby, and a new member may still be catching up.
             let need = match obligation {
                 Obligation::Worker { .. } | Obligation::NewMemberUpdated => Need::Reported,
-                // The rows of events judge a node that never reports entries.
-                Obligation::ReplicaEntries { .. } if count == 0 => Need::Listed,
+                // Other rows judge what has worked in no run.
+                Obligation::ReplicaEntries { .. } | Obligation::FinalMemberChange if count == 0 => {
+                    Need::Listed
+                }
                 _ => Need::Required,
             };
             rows.push(Row::new(obligation.clone(), need, count));

@@ -160,7 +160,7 @@ pub enum Cause {
     },
     /// A node only refused requests, while another served.
     Standby,
-    /// Other runs met it, but this many did not.
+    /// Other runs met it, but that of this seed did not.
     MissedBy(u64),
     /// This many faults ended too early.
     TooShort { faults: u64, remedy: String },
@@ -328,8 +328,17 @@ impl Counts {
         *self.0.entry(obligation).or_default() += count;
     }
 
+    pub(crate) fn keep_lowest(&mut self, obligation: Obligation, number: u64) {
+        let lowest = self.find(&obligation).map_or(number, |it| it.min(number));
+        self.0.insert(obligation, lowest);
+    }
+
+    pub(crate) fn find(&self, obligation: &Obligation) -> Option<u64> {
+        self.0.get(obligation).copied()
+    }
+
     pub fn get(&self, obligation: &Obligation) -> u64 {
-        self.0.get(obligation).copied().unwrap_or(0)
+        self.find(obligation).unwrap_or(0)
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&Obligation, u64)> {

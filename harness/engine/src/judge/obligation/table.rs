@@ -141,6 +141,8 @@ table! {
             "no added member accepted an update, unlike the others: see its log, or raise last_ms in [faults]";
         MemberRemoved => SomeRun, Some(Faults),
             "no request to remove a member took effect: see membership.log, or run more seeds";
+        FinalMemberChange => EveryRun, None,
+            "the cluster refused every change of members after the faults: see membership.log, or raise faults.recovery_ms";
         Bootstrap => SomeRun, Some(Faults),
             "[bootstrap] never ran, because no majority was lost: use `--faults kill:all`";
         Leader => SomeRun, Some(Leaders),

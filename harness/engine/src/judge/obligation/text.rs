@@ -31,7 +31,7 @@ impl fmt::Display for Unmet {
             }
             Cause::Silent { node, since_us, error, logs, .. } => silent(node, *since_us, error.as_deref(), logs),
             Cause::Standby => format!("{} only refused requests, as followers or standbys do", self.names()),
-            Cause::MissedBy(runs) => format!("in {}, {}", counted(*runs, "run"), self.missing()),
+            Cause::MissedBy(seed) => format!("in seed {seed}, {}", self.missing()),
             Cause::TooShort { faults, remedy } => {
                 let faults = counted(*faults, &format!("`{}` fault", self.names()));
                 format!("{faults} ended before the other nodes made progress: {remedy}")
@@ -154,7 +154,7 @@ pub(super) fn unreported(nodes: &str, source: EventSource, event: Option<&str>) 
         }
         EventSource::Dump => {
             format!(
-                "the dump of {nodes} has no {event}, unlike others: check `dump`, or run more seeds"
+                "the dump of {nodes} has no {event}, unlike others: see the logs, and check `dump`"
             )
         }
     }

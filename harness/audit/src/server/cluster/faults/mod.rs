@@ -171,15 +171,15 @@ impl Faults {
         self.operator.settle_members(run, nodes, clients, stop);
     }
 
-    /// Requires one more change of members, if the run has had any.
+    /// Requests one more change of members, if the run has requested any. Returns whether it has happened.
     pub(super) fn probe_members(
         &mut self,
         run: &mut RunContext,
         nodes: &mut Nodes,
         clients: &mut Clients,
         stop: &dyn Fn() -> bool,
-    ) {
-        self.operator.probe(run, nodes, clients, stop);
+    ) -> Option<bool> {
+        self.operator.probe(run, nodes, clients, stop)
     }
 
     pub(super) fn stop(&mut self) {

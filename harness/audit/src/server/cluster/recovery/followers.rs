@@ -112,14 +112,14 @@ impl Recovery<'_> {
         });
     }
 
-    /// Makes the checks that disturb the cluster. They add only stalls and violations to a run, and no evidence.
+    /// Makes the checks that disturb the cluster. Their faults and operations do not count towards the coverage of the run.
     pub(in crate::server::cluster) fn probe_hidden_parts(&mut self) {
         let run = &self.cluster.run;
         let has_failed = run.recovery.failures().next().is_some();
         if has_failed || !self.can_probe() || self.needs_operator() || run.plan.trial.is_some() {
             return;
         }
-        let evidence = run.evidence.clone();
+        let mut evidence = run.evidence.clone();
         self.cluster.recovered.checked_events = Some(run.log.events().len());
         self.are_clients_done = false;
 
@@ -148,7 +148,14 @@ impl Recovery<'_> {
                 faults,
                 ..
             } = &mut *self.cluster;
-            faults.probe_members(run, nodes, clients, self.stop);
+            let has_changed = faults.probe_members(run, nodes, clients, self.stop);
+            if let Some(has_changed) = has_changed.filter(|_| {
+                self.can_probe() && self.cluster.run.recovery.failures().next().is_none()
+            }) {
+                evidence
+                    .counts
+                    .add(Obligation::FinalMemberChange, has_changed.into());
+            }
         }
 
         if (self.stop)() {

@@ -226,22 +226,21 @@ impl Operator {
     }
 
     /// Requests further changes until one happens. A cluster may refuse some, such as the removal of its leader.
+    /// Returns whether one has happened, if any was possible.
     pub(crate) fn probe(
         &mut self,
         run: &mut RunContext,
         nodes: &mut Nodes,
         clients: &mut Clients,
         stop: &dyn Fn() -> bool,
-    ) {
+    ) -> Option<bool> {
         let settings = Arc::clone(&run.plan.settings);
-        let Some(table) = &settings.tables.membership else {
-            return;
-        };
+        let table = settings.tables.membership.as_ref()?;
+        let (changes, blame) = further_changes(run)?;
         let (members, limit_us) = (run.membership.roster.members, limit_us(run, nodes));
         let mut watch = Watch::new(run.now_us(), limit_us);
         run.membership.is_final = false;
 
-        let (changes, blame) = further_changes(run);
         for (kind, node) in changes.into_iter().cycle() {
             let (began_us, change) = (run.now_us(), kind.at(NodeSet::of(node)));
             clients.log(run).record(&change);
@@ -271,6 +270,7 @@ impl Operator {
         run.membership.is_final = true;
         self.lists = Lists::default();
         self.requests.clear();
+        Some(run.membership.roster.members != members)
     }
 
     /// Reports the nodes whose addition a working cluster has accepted, but which still exit long after the faults.
@@ -341,9 +341,9 @@ fn fail_refused_changes(
     }
 }
 
-/// Lists the changes of one node that are possible now, if any change has worked in this run. The blame for refusing all of
-/// them is certain if they are of the kinds that have worked.
-fn further_changes(run: &RunContext) -> (Vec<(MemberChange, NodeId)>, Blame) {
+/// Lists the changes of one node that are possible now, if this run has requested any. Also returns the blame for
+/// refusing all of them. If none has worked yet, only other runs can show that the requests are right.
+fn further_changes(run: &RunContext) -> Option<(Vec<(MemberChange, NodeId)>, Blame)> {
     let has_worked = |kind: MemberChange| {
         let effect = if kind.is_addition() {
             Effect::MembersAdded
@@ -353,23 +353,26 @@ fn further_changes(run: &RunContext) -> (Vec<(MemberChange, NodeId)>, Blame) {
         run.evidence.effect(effect) > Some(0)
     };
     let kinds = [MemberChange::AddEmpty, MemberChange::Remove];
-    let changes = kinds
-        .into_iter()
-        .filter(|_| kinds.into_iter().any(has_worked))
-        .flat_map(|kind| {
-            let possible = move |node| {
-                Some((
-                    possible_change(run, kind, NodeSet::of(node))?.member_change()?,
-                    node,
-                ))
-            };
-            run.membership.pool.iter().filter_map(possible)
-        });
+    let changes = kinds.into_iter().flat_map(|kind| {
+        let possible = move |node| {
+            Some((
+                possible_change(run, kind, NodeSet::of(node))?.member_change()?,
+                node,
+            ))
+        };
+        run.membership.pool.iter().filter_map(possible)
+    });
 
     let (proven, others): (Vec<_>, Vec<_>) = changes.partition(|it| has_worked(it.0));
-    if proven.is_empty() {
-        (others, Blame::Possible)
+    if !proven.is_empty() {
+        Some((proven, Blame::Certain))
+    } else if others.is_empty() {
+        None
+    } else if kinds.into_iter().any(has_worked) {
+        Some((others, Blame::Possible))
     } else {
-        (proven, Blame::Certain)
+        run.evidence
+            .effect(Effect::MemberChangesFailed)
+            .map(|_| (others, Blame::Deferred))
     }
 }
