@@ -14,7 +14,7 @@ const REJECTS: &str =
     "[checker.sound]\ncommand = ['echo', '{{\"valid\": false, \"why\": \"wrong\"}}']";
 const ACCEPTS: &str = "[checker.sound]\ncommand = ['echo', '{{\"valid\": true}}']";
 
-/// What the node reports, and further tables of its subject file.
+/// The node's output, and further tables of its subject file.
 type Version = (&'static str, &'static str);
 
 /// For each kind of property: a broken version, a fixed one, and those that do not check it.
