@@ -10,6 +10,7 @@ use std::ffi::OsStr;
 use std::fmt::Debug;
 use std::fs;
 use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -272,6 +273,8 @@ pub(crate) enum NodeOrder {
     ListDeaths(Host),
     WatchLog(Host, PathBuf),
     ListLogWrites(Host),
+    ListPorts(Host),
+    AskPort(Host, u16),
 }
 
 fn order(order: NodeOrder) -> io::Result<()> {
@@ -353,6 +356,26 @@ pub fn files_outside(host: Host) -> io::Result<Vec<(String, OutsideUse)>> {
 pub fn deaths(host: Host) -> io::Result<Vec<i32>> {
     order(NodeOrder::ListDeaths(host))?;
     Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
+}
+
+/// A port at which a host waits for connections or datagrams.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct OpenPort {
+    pub number: u16,
+    pub ip: IpAddr,
+    pub is_udp: bool,
+}
+
+/// Lists the open ports of a host, apart from those that it got by binding port 0.
+pub fn open_ports(host: Host) -> io::Result<Vec<OpenPort>> {
+    order(NodeOrder::ListPorts(host))?;
+    Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
+}
+
+/// Returns whether a port is one of the [`open_ports`]. This needs no reply file, so any thread may ask.
+#[must_use]
+pub fn has_port(host: Host, number: u16) -> bool {
+    order(NodeOrder::AskPort(host, number)).is_ok()
 }
 
 /// A write of a host to its standard output or error.

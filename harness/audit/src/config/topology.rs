@@ -1,5 +1,6 @@
 //! The parties of a cluster, and their addresses.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 
@@ -46,7 +47,7 @@ pub(crate) struct RemoteHost {
 }
 
 /// The addresses and ports at which nodes can be reached.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Addresses {
     /// For each node and port, the port at which the node listens.
     pub(crate) listen: Vec<Vec<u16>>,
@@ -54,6 +55,9 @@ pub(crate) struct Addresses {
     pub(crate) proxy_ports: Vec<Vec<u16>>,
     /// For each node, its address.
     pub(crate) hosts: Vec<Ipv4Addr>,
+    /// The ports that each node had open after its first start.
+    #[serde(skip)]
+    pub(crate) opened: BTreeMap<NodeId, Vec<u16>>,
 }
 
 impl Addresses {
@@ -63,6 +67,16 @@ impl Addresses {
             proxy_ports: listen.clone(),
             listen,
             hosts,
+            opened: BTreeMap::new(),
         }
+    }
+
+    /// Returns every port of a node, each with the port to connect to instead, which may be that of a proxy.
+    pub(crate) fn routes(&self, node: NodeId) -> BTreeMap<u16, u16> {
+        let opened = self.opened.get(&node).into_iter().flatten();
+        let proxies = &self.proxy_ports[node.index()];
+        let direct = opened.chain(proxies).map(|port| (port, port));
+        let proxied = self.listen[node.index()].iter().zip(proxies);
+        direct.chain(proxied).map(|it| (*it.0, *it.1)).collect()
     }
 }

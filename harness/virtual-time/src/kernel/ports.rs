@@ -3,7 +3,7 @@
 //! For example, a server binds 0.0.0.0:2379. No other socket of its host can then bind 127.0.0.1:2379, and a connection
 //! to that address finds the server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
@@ -12,6 +12,7 @@ use nix::libc;
 
 use super::{Address, FileId, Kernel, Kind, ObjectId, Socket};
 use crate::hosts::Host;
+use crate::nodes::OpenPort;
 
 const EPHEMERAL: RangeInclusive<u16> = 32_768..=60_999;
 
@@ -39,12 +40,15 @@ impl Place {
 pub(super) struct Ports {
     sockets: BTreeMap<Place, Vec<ObjectId>>,
     places: BTreeMap<ObjectId, Place>,
+    /// The sockets that have asked for any free port.
+    ephemeral: BTreeSet<ObjectId>,
     /// How many ephemeral ports were tried.
     tried: usize,
 }
 
 impl Ports {
     pub(super) fn free(&mut self, id: ObjectId) {
+        self.ephemeral.remove(&id);
         if let Some(place) = self.places.remove(&id)
             && let Some(sockets) = self.sockets.get_mut(&place)
         {
@@ -86,6 +90,7 @@ impl Kernel {
         let address = match address {
             Address::Internet { ip, port: 0 } => {
                 let port = self.free_port(host, style)?;
+                self.ports.ephemeral.insert(id);
                 Address::Internet { ip, port }
             }
             Address::Name(name) if name.is_empty() => {
@@ -172,6 +177,18 @@ impl Kernel {
             self.listens(*id)
                 || matches!(place, Place::Port { port, .. } if !EPHEMERAL.contains(port))
         })
+    }
+
+    /// Lists the ports of its own choice at which a host waits for connections or datagrams.
+    pub(crate) fn open_ports(&self, host: Host) -> impl Iterator<Item = OpenPort> {
+        let bound = self.ports.places.keys().copied();
+        bound
+            .filter(move |id| self.host_of(*id) == host && !self.ports.ephemeral.contains(id))
+            .filter_map(|id| {
+                let (ip, number) = self.socket(id).ok()?.bound.as_ref()?.ip_and_port()?;
+                let is_udp = self.datagrams(id).is_some();
+                (is_udp || self.listens(id)).then_some(OpenPort { number, ip, is_udp })
+            })
     }
 
     pub(crate) fn listens(&self, id: ObjectId) -> bool {

@@ -30,6 +30,22 @@ impl Settings {
         self.names_in(node, &self.group_of(node).networks().collect::<Vec<_>>())
     }
 
+    /// Returns all names and IP addresses that may stand for a node whose address is `host`.
+    pub(crate) fn host_aliases(&self, node: NodeId, host: Ipv4Addr) -> Vec<String> {
+        let mut names = Vec::new();
+        if host == Ipv4Addr::LOCALHOST {
+            names.extend(["localhost", "0.0.0.0"].map(str::to_owned));
+        } else if !host.is_loopback() {
+            names.extend(self.host_names(node));
+            names.extend(self.fixed_addresses(node).iter().map(Ipv4Addr::to_string));
+        }
+
+        names.push(host.to_string());
+        let remote = self.remote_hosts.get(node.index());
+        names.extend(remote.map(|it| it.name.clone()));
+        names
+    }
+
     fn names_in(&self, node: NodeId, networks: &[&Attachment]) -> Vec<String> {
         if !self.has_names() {
             return vec![node.to_string()];

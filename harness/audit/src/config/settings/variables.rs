@@ -61,6 +61,7 @@ impl TemplateVars<'_> {
             hosts,
             listen,
             proxy_ports,
+            ..
         } = self.addresses;
         let own = self.owner.map(ProcessOwner::place);
         let is_node = matches!(self.owner, Some(ProcessOwner::Node(_)));
@@ -235,27 +236,13 @@ impl TemplateVars<'_> {
         let mut entries = Vec::new();
         for (index, host) in self.addresses.hosts.iter().enumerate() {
             let node = NodeId::from_index(index);
-            if host.is_loopback() {
-                for (listen, proxy) in self.addresses.listen[index]
-                    .iter()
-                    .zip(&self.addresses.proxy_ports[index])
-                {
-                    for name in [&host.to_string(), "localhost"] {
-                        entries.extend(
-                            [listen, proxy].map(|port| format!("{name}:{port}={host}:{proxy}")),
-                        );
-                    }
+            for name in self.settings.host_aliases(node, *host) {
+                if host.is_loopback() {
+                    let routes = self.addresses.routes(node).into_iter();
+                    entries.extend(routes.map(|(port, to)| format!("{name}:{port}={host}:{to}")));
+                } else {
+                    entries.push(format!("{name}={host}"));
                 }
-            } else {
-                let mut names = self.settings.host_names(node);
-                for address in self.settings.fixed_addresses(node) {
-                    names.push(address.to_string());
-                }
-                names.push(host.to_string());
-                if let Some(remote) = self.settings.remote_hosts.get(index) {
-                    names.push(remote.name.clone());
-                }
-                entries.extend(names.iter().map(|name| format!("{name}={host}")));
             }
 
             // The file may give its clients ports that the audit has not chosen.
@@ -397,6 +384,7 @@ reads = "old"
             listen: vec![vec![1, 2], vec![3, 4], vec![5, 6]],
             proxy_ports: vec![vec![11, 12], vec![13, 14], vec![15, 16]],
             hosts: [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last)).to_vec(),
+            opened: Default::default(),
         };
         let vars = TemplateVars {
             owner: Some(ProcessOwner::Node(NodeId(1))),

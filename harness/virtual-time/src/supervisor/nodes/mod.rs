@@ -182,6 +182,11 @@ impl Nodes {
     }
 }
 
+/// Writes the reply to an order as JSON.
+fn reply_with(value: impl serde::Serialize) -> Result<(), Errno> {
+    fs::write(REPLY, serde_json::json!(value).to_string()).map_err(errno)
+}
+
 impl Supervisor {
     /// Carries out an order that a process has given.
     pub(crate) fn handle_node_order(&mut self, order: NodeOrder) -> Result<(), Errno> {
@@ -220,22 +225,19 @@ impl Supervisor {
             NodeOrder::Signal(host, signal) => self.signal_node(host, signal),
             NodeOrder::ListOutside(host) => {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
-                let reply = serde_json::json!(self.nodes.nodes[index].outside.list());
-                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+                reply_with(self.nodes.nodes[index].outside.list())?;
             }
             NodeOrder::ListDeaths(host) => {
                 let deaths = self.nodes.deaths.iter().filter(|it| it.0 == host);
-                let reply = serde_json::json!(Vec::from_iter(deaths.map(|it| it.1)));
-                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+                reply_with(Vec::from_iter(deaths.map(|it| it.1)))?;
             }
             NodeOrder::WatchLog(host, log) => self.nodes.logs.watch(host, log),
-            NodeOrder::ListLogWrites(host) => {
-                let reply = serde_json::json!(self.nodes.logs.writes_of(host));
-                fs::write(REPLY, reply.to_string()).map_err(errno)?;
-            }
-            NodeOrder::ListThreads(host) => {
-                let reply = serde_json::json!(self.list_threads(host));
-                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+            NodeOrder::ListLogWrites(host) => reply_with(self.nodes.logs.writes_of(host))?,
+            NodeOrder::ListThreads(host) => reply_with(self.list_threads(host))?,
+            NodeOrder::ListPorts(host) => reply_with(Vec::from_iter(self.kernel.open_ports(host)))?,
+            NodeOrder::AskPort(host, number) => {
+                let mut open = self.kernel.open_ports(host);
+                open.find(|it| it.number == number).ok_or(Errno::ENOENT)?;
             }
             NodeOrder::Disk(host, kind, order) => {
                 let node = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;

@@ -160,6 +160,18 @@ impl RunContext {
         self.folder.join(node.to_string())
     }
 
+    /// Returns all hosts and ports under which peers or clients may know a node. It is complete once the node is healthy.
+    pub(super) fn addresses_of(&self, node: NodeId) -> Vec<(String, u16)> {
+        let (settings, addresses) = (&self.plan.settings, &self.network.addresses);
+        let names = settings.host_aliases(node, addresses.hosts[node.index()]);
+
+        let ports = addresses.routes(node).into_keys();
+        ports
+            .chain(settings.group_of(node).fixed_port)
+            .flat_map(|port| names.iter().map(move |name| (name.clone(), port)))
+            .collect()
+    }
+
     pub(super) fn log_path(&self, name: &str) -> PathBuf {
         self.folder.join(format!("{name}.log"))
     }
