@@ -9,7 +9,8 @@ with optional flags. The arms take turns, so that the load of the machine affect
     ci/bench/search.py ci/tests/search/bugs.tsv tribunal 'tribunal --without depth' --seeds 100 200
 
 A cell has the CPU-seconds until each search found a failure, `-` for a valid search, or `?` for an unknown one. It ends
-with the operations per CPU-second, of which those in a shared warm-up count once.
+with the operations per CPU-second, of which those in a shared warm-up count once. The geometric mean counts a miss with
+its limit.
 
 An optional fourth field is a regular expression for the symptom of the bug, such as `processes: .*uv->closing`. Other
 failures then do not count, and `x` marks a search that found only those. Symptoms are known only at the end, so such a
@@ -28,6 +29,7 @@ import re
 import shlex
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -167,7 +169,7 @@ def cell(results: list[Result]) -> str:
         names = sorted({name for name, _ in runs})
         return " |" + ",".join(f" {it} {runs[it, True]}/{runs[it, True] + runs[it, False]}" for it in names)
 
-    marks = [{"invalid": f"{it.seconds:.0f}", "other": "x", "valid": "-", "unknown": "?"}[it.answer] for it in results]
+    marks = [{"invalid": f"{it.seconds:.1f}", "other": "x", "valid": "-", "unknown": "?"}[it.answer] for it in results]
     rate = sum(it.operations for it in results) / sum(it.total_seconds for it in results)
     return f"{' '.join(marks)} ({rate:.0f}/s)"
 
@@ -207,6 +209,7 @@ def main() -> None:
         show("all", [cell(results) for results in totals])
     show("found", [f"{sum(it.answer == 'invalid' for it in arm)} of {len(arm)}" for arm in totals])
     show("CPU-seconds", [f"{sum(it.seconds for it in arm):.0f}" for arm in totals])
+    show("geometric mean", [f"{statistics.geometric_mean(it.seconds for it in arm):.1f}" for arm in totals])
 
 
 if __name__ == "__main__":
