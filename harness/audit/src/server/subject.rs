@@ -66,7 +66,7 @@ impl Subject for Plan {
             ..Demands::of_simulation(self.workload)
         };
 
-        let is_in_turn = self.clients() == self.threads()
+        let is_in_turn = self.clients() + self.spare_clients() == self.threads()
             && !self.settings.has_names()
             && !self.has_replica()
             && !self.settings.tables.is_running_database
@@ -84,14 +84,15 @@ impl Subject for Plan {
             obligations: self.obligations(),
             declarations: self.declarations(),
             affinity: is_in_turn.then_some(Affinity {
-                clients: self.options.concurrency,
+                clients: self.threads(),
                 nodes: self.nodes,
             }),
             setup: Some(Setup {
                 workload: self.workload.name.to_owned(),
                 nodes: self.nodes,
-                threads: self.threads(),
+                threads: self.threads() - self.spare_clients(),
             }),
+            spare_clients: self.spare_clients(),
             can_warm_up: self.allows_warm_up(),
             ..Description::new(SUBJECT, demands)
         }

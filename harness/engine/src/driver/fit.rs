@@ -98,7 +98,7 @@ pub(super) fn fit(
     }
 
     if let Some(now) = description.setup {
-        let (script, caveat) = adapted(entry, script, &now, file)?;
+        let (script, caveat) = adapted(entry, script, &now, description.spare_clients, file)?;
         fit.script = script;
         fit.caveat = caveat.or(fit.caveat);
     }
@@ -148,12 +148,18 @@ fn adapted(
     entry: &Regression,
     script: &Script,
     now: &Setup,
+    spare_clients: usize,
     file: Option<&SubjectFile>,
 ) -> Result<(Option<Script>, Option<Obstacle>), Obstacle> {
     let then = Setup::parse(&entry.setup);
     let then = then.as_ref().unwrap_or(now);
     let (threads, nodes) = (script.client_count(), script.node_count());
-    if threads > then.threads {
+    let with_spares = if spare_clients == 0 {
+        0
+    } else {
+        now.threads + spare_clients
+    };
+    if threads > then.threads.max(with_spares) {
         return Err(Obstacle::Missing(format!("{threads} clients")));
     }
     if nodes > then.nodes {

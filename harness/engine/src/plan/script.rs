@@ -149,7 +149,11 @@ impl Script {
     /// Returns the clients and nodes of its runs on a subject that has these.
     pub(crate) fn affinity(&self, of_subject: Affinity) -> Affinity {
         Affinity {
-            clients: self.clients.unwrap_or(of_subject.clients),
+            // Spare clients do not count as clients.
+            clients: self
+                .clients
+                .filter(|it| *it >= self.client_count())
+                .unwrap_or(of_subject.clients),
             ..of_subject
         }
     }

@@ -190,6 +190,8 @@ pub struct Description {
     pub requires_coverage: bool,
     /// How clients are assigned to nodes, if each stays with one node.
     pub affinity: Option<Affinity>,
+    /// The number of threads that a script may use beyond those of the setup.
+    pub spare_clients: usize,
     /// The size of the cluster, if its nodes are real programs.
     pub setup: Option<Setup>,
     /// True if a search may choose [warm runs](crate::run::warm).
@@ -219,6 +221,7 @@ impl Description {
             rare_probes: &[],
             requires_coverage: false,
             affinity: None,
+            spare_clients: 0,
             setup: None,
             can_warm_up: false,
             determinism_advice: "the program depends on something that the seed does not control",

@@ -49,6 +49,7 @@ impl Cluster {
         let mut driver = Driver::start(&mut cluster, options, stop);
 
         // Probes, final operations and late effects.
+        let finals = cluster.place_finals(finals);
         let mut recovery = Recovery::new(&mut cluster, &mut driver, &listing, fresh, stop);
         let mut driven = recovery.run(finals);
 

@@ -130,7 +130,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn beside(&self, thread: usize) -> Option<NodeId> {
-        (thread < self.run.plan.clients()).then(|| self.clients.node_of(&self.run, thread))
+        (!self.run.plan.runs_commands(thread)).then(|| self.clients.node_of(&self.run, thread))
     }
 
     fn members(&self) -> Members {
@@ -144,6 +144,9 @@ impl SystemUnderTest for Cluster {
     }
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
+        if let Some(router) = &self.clients.router {
+            router.poll(&self.run, &self.nodes, nemesis);
+        }
         if let Some(ends) = self.faults.pending_ends(&self.run, &self.nodes) {
             nemesis.schedule(ends);
             return;

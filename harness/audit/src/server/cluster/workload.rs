@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::plan::generator::{Call, once, phases, reserve, seq, sleep};
+use tribunal_engine::plan::generator::{
+    Call, Generator, on_first, once, phases, reserve, seq, sleep,
+};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
 use tribunal_engine::run::system::drive::{Options, drive};
@@ -59,10 +61,19 @@ impl Cluster {
             timeout_us: plan.settings.timeout_us(),
         };
 
+        if self.clients.router.is_some() {
+            options.generator = on_first(plan.clients(), options.generator);
+        }
+        let mut length_us = self.run.profile.time_limit_us;
         if let Some(warm) = plan.warm_options(seed, setup_us, listing.available()) {
             options.generator = self.steering.warm(warm, options.generator);
             options.nemesis = Nemesis::default();
+            length_us = u64::MAX;
         }
+        if let Some(router) = &self.clients.router {
+            options.generator = router.route(&self.run, options.generator, length_us);
+        }
+
         let mut options = follow_script(plan, options);
         self.run.is_scripted = given_script(plan.time).is_some();
 
@@ -72,11 +83,28 @@ impl Cluster {
         }
         let operations = listing.operations.clone().unwrap_or_else(|| {
             let operations = (plan.workload.operations)(&plan.options_of(seed));
-            reserve([(plan.clients(), operations)], seq([]))
+            let nodes = plan
+                .settings
+                .served_nodes()
+                .min(plan.clients() + plan.spare_clients());
+            reserve([(plan.clients().max(nodes), operations)], seq([]))
         });
         let fresh = SharedFresh::new(operations, plan.declarations(), plan.has_own_workload());
         options.generator = fresh.follow(options.generator, true);
         (options, Some(fresh))
+    }
+
+    /// Gives the final operations to the clients that the run has needed. Those of a script have their threads.
+    pub(super) fn place_finals(&self, finals: Box<dyn Generator>) -> Box<dyn Generator> {
+        let is_scripted =
+            given_script(self.run.plan.time).is_some_and(|it| it.workload_until_us.is_none());
+        match &self.clients.router {
+            Some(router) if !is_scripted => {
+                let finals = on_first(self.clients.final_count(&self.run), finals);
+                router.skip_followers(finals, self.run.plan.declarations())
+            }
+            _ => finals,
+        }
     }
 
     /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all

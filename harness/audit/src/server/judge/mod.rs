@@ -163,7 +163,9 @@ fn collected(add: impl FnOnce(&mut Judged)) -> Judged {
 }
 
 fn is_command(plan: &Plan, event: &EventRecord) -> bool {
-    matches!(event.process, Process::Client(it) if it as usize % plan.threads() >= plan.clients())
+    let may_have_commands = !plan.has_clients() || !plan.settings.templates.is_empty();
+    may_have_commands
+        && matches!(event.process, Process::Client(it) if plan.runs_commands(it as usize % plan.threads()))
 }
 
 /// Removes the test commands from the events of a run, because the checker of the clients does not know them.

@@ -4,6 +4,7 @@ mod database;
 mod obligations;
 mod pace;
 mod seeds;
+mod threads;
 pub(super) mod turns;
 mod warm;
 
@@ -214,7 +215,7 @@ impl Plan {
         for file in files.into_iter().flatten().flatten() {
             let name = file.file_name().to_string_lossy().into_owned();
             if let Some(process) = client_of_log(&name)
-                && process % self.threads() < self.clients()
+                && !self.runs_commands(process % self.threads())
                 && self.settings.node_of_client(process % self.threads()) == node
             {
                 clients.push((process, name));

@@ -135,7 +135,7 @@ impl Plan {
         })
     }
 
-    fn topology(&self) -> Topology {
+    pub(super) fn topology(&self) -> Topology {
         let tables = &self.settings.tables;
         if self.settings.exposed_nodes() <= 1 {
             Topology::Single

@@ -208,22 +208,6 @@ impl Plan {
         self.workload.name != NO_CLIENTS.name
     }
 
-    /// Returns the number of clients. The threads after theirs run test commands.
-    pub(crate) fn clients(&self) -> usize {
-        if self.has_clients() {
-            self.options.concurrency
-        } else {
-            0
-        }
-    }
-
-    /// Returns the number of clients and concurrent test commands.
-    pub(crate) fn threads(&self) -> usize {
-        let is_beside = self.has_clients() && !self.settings.templates.is_empty();
-        self.options.concurrency
-            + usize::from(is_beside) * self.settings.tables.template.concurrency()
-    }
-
     pub(crate) fn turns(&self, seed: u64) -> Turns {
         let turn = self.profile(seed).choices.test_commands;
         let template = turn.pick(self.settings.templates.0.values());

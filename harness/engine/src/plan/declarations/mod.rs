@@ -64,6 +64,11 @@ impl Declarations {
         self.operations.iter().copied().any(has_property)
     }
 
+    /// Returns whether an operation depends on the earlier ones of its client, which may hold a lock or offsets.
+    pub fn has_sessions(&self) -> bool {
+        self.has_logs() || self.declared(defaults::ACQUIRE.name).is_some()
+    }
+
     /// Returns whether the objects are logs that clients poll, as in Kafka.
     pub fn has_logs(&self) -> bool {
         self.any(|it| it.effect == Effect::Poll)

@@ -395,6 +395,24 @@ impl Generator for Reserve {
     }
 }
 
+/// Runs a generator as if there were only the first `count` threads.
+pub fn on_first(count: usize, generator: Box<dyn Generator>) -> Box<dyn Generator> {
+    Box::new(OnFirst(count, generator))
+}
+
+#[derive(Clone)]
+struct OnFirst(usize, Box<dyn Generator>);
+
+impl Generator for OnFirst {
+    fn op(&mut self, context: &mut Context) -> Next {
+        context.within(0..self.0, |part| self.1.op(part))
+    }
+
+    fn update(&mut self, context: &mut Context, event: &Update<'_>) {
+        context.within(0..self.0, |part| self.1.update(part, event));
+    }
+}
+
 #[derive(Clone)]
 struct EachThread {
     beginning: Box<dyn Generator>,

@@ -61,7 +61,8 @@ impl Context {
     }
 
     /// Makes a call on a certain thread, if it is free.
-    pub(crate) fn invoke_by(&mut self, thread: usize, call: &Call) -> Option<Next> {
+    #[doc(hidden)]
+    pub fn invoke_by(&mut self, thread: usize, call: &Call) -> Option<Next> {
         self.in_flight[thread].is_none().then(|| {
             Next::Operation(Invocation {
                 thread,

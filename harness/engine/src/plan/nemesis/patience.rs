@@ -66,6 +66,8 @@ impl RealTime {
 pub(super) struct Turns {
     families: Vec<(&'static Family, Vec<&'static Variant>)>,
     time: RealTime,
+    /// The time by which the whole phase with faults was delayed.
+    pub(super) delay_us: u64,
 }
 
 /// A round that was chosen but not planned yet.
@@ -83,7 +85,11 @@ impl Turns {
     ) -> Self {
         families.sort_by_key(|(family, _)| !family.is_cut());
         let time = time.shared_by(families.len());
-        Self { families, time }
+        Self {
+            families,
+            time,
+            delay_us: 0,
+        }
     }
 
     /// Returns the pace of the rounds.
@@ -175,7 +181,8 @@ impl Turns {
     /// never too late.
     pub(super) fn is_late(&self, number: u64, now_us: u64) -> bool {
         let least_us = self.time.pace.fault_us.0.min(self.time.cut_us.0);
-        number > self.families.len() as u64 && now_us + least_us > self.time.end_us
+        number > self.families.len() as u64
+            && now_us + least_us > self.time.end_us.saturating_add(self.delay_us)
     }
 }
 

@@ -125,6 +125,26 @@ impl Nemesis {
         self.overlapping = Some(OverlappingLanes::new(allowed, seed, now_us));
     }
 
+    /// Delays the rounds that have not begun, and the end of the faults.
+    #[doc(hidden)]
+    pub fn postpone(&mut self, by_us: u64) {
+        for lane in &mut self.lanes {
+            lane.due_us = lane.due_us.map(|it| it + by_us);
+            if let Some(turns) = &mut lane.turns {
+                turns.delay_us += by_us;
+            }
+        }
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.postpone(by_us);
+        }
+    }
+
+    /// Returns the nodes that the current partition cuts off from a majority.
+    #[doc(hidden)]
+    pub fn cut_off(&self) -> NodeSet {
+        self.cut_off.iter().copied().collect()
+    }
+
     pub(crate) fn end_overlap_at(&mut self, end_us: u64) {
         if let Some(lanes) = &mut self.overlapping {
             lanes.end_at(end_us);

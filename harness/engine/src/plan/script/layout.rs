@@ -105,7 +105,7 @@ impl Layout {
         };
         for operation in &mut script.operations {
             let thread = operation.thread;
-            operation.thread = if thread < clients {
+            operation.thread = if thread < clients || self.commands == 0 {
                 let node = served[thread % before];
                 let place = self.served.iter().position(|it| find(node) == Ok(*it));
                 thread / before * now + place.ok_or(node)?

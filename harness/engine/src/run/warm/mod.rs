@@ -49,6 +49,9 @@ use crate::util::log::NEMESIS;
 const LENGTH: u64 = 13;
 const LENGTH_MIN_US: u64 = 3_000_000;
 
+/// The longest wait for the first successful update of a run.
+pub const FIRST_SERVICE_MAX_US: u64 = 30_000_000;
+
 /// A shorter failover means that clients have not depended on the missing node.
 const FAILOVER_MIN_US: u64 = 100_000;
 

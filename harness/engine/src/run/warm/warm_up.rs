@@ -6,7 +6,7 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::load::Load;
 use super::rare_work::{RareWork, SAMPLE_EVERY};
-use super::{FAILOVER_MIN_US, Sensors, WarmOptions, affordable_us};
+use super::{FAILOVER_MIN_US, FIRST_SERVICE_MAX_US, Sensors, WarmOptions, affordable_us};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::{
     DiskLoss, Fault, Grudge, MEMBERSHIP, MemberChange, Members, Nemesis, NemesisContext, Topology,
@@ -134,7 +134,14 @@ impl WarmUp {
     ) -> Option<Profile> {
         // Half of a finite workload is left for the faults.
         let is_exhausted = load.begun >= self.options.operations_max as u64 / 2;
-        if let Some(current) = self.current.take() {
+        if let Some(mut current) = self.current.take() {
+            if current.stage == Stage::Serve
+                && load.updates == 0
+                && context.time_us < FIRST_SERVICE_MAX_US
+                && self.options.faults.topology == Topology::Replicas
+            {
+                current.deadline_us = context.time_us + STAGE_MAX_US;
+            }
             if current.updates > 0 && load.updates >= self.rare_work.sampled + SAMPLE_EVERY {
                 self.rare_work.sample(load.updates, &sensors.file_changes());
             }

@@ -6,24 +6,29 @@
 
 pub(crate) mod commands;
 mod database;
+mod first_service;
 mod forgery;
+mod hints;
 mod memory;
 mod placement;
 mod programs;
 mod replies;
+mod router;
+mod routes;
 pub(crate) mod thread;
 
 use std::collections::BTreeMap;
 
 use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{Invocation, seq};
-use tribunal_engine::plan::workload::Workload;
+use tribunal_engine::plan::workload::{Options, Workload};
 use tribunal_engine::run::system::{Completion, RunLog};
 use tribunal_histories::{Kind, Value};
 
 use self::commands::Commands;
 use self::database::{Table, check_outage, request_line};
 use self::forgery::Forgery;
+use self::router::Router;
 use self::thread::{ClientLine, ClientThread};
 use super::context::RunContext;
 use super::nodes::Nodes;
@@ -42,6 +47,8 @@ pub(crate) struct Clients {
     silent_exits: Option<usize>,
     commands: Commands,
     forgery: Forgery,
+    /// Present if operations may change their node.
+    pub(super) router: Option<Router>,
 }
 
 impl Clients {
@@ -55,6 +62,7 @@ impl Clients {
             silent_exits: Some(0),
             commands: Commands::new(run.plan.turns(run.seed)),
             forgery: Forgery::default(),
+            router: run.plan.routes_operations().then(|| Router::new(&run.plan)),
         }
     }
 
@@ -64,6 +72,17 @@ impl Clients {
     /// If the user's program for the operations fails.
     pub(super) fn workload(&self, run: &RunContext) -> Result<(Workload, Listing), String> {
         let (entry, options) = (run.plan.workload, &run.plan.unpaced_options(run.seed));
+        // A router ends the workload itself.
+        let time_limit_us = if self.router.is_some() {
+            u64::MAX
+        } else {
+            options.time_limit_us
+        };
+        let options = &Options {
+            time_limit_us,
+            ..*options
+        };
+
         let (of_clients, listing) = match run.plan.settings.own_workload(entry) {
             Some(table) => plugins::workload::build(entry.name, table, options, |command| {
                 run.program(None, command.get_ref(), &BTreeMap::new(), "operations")
@@ -89,7 +108,7 @@ impl Clients {
     pub(super) fn call(&mut self, run: &mut RunContext, nodes: &Nodes, invocation: &Invocation) {
         let (thread, call) = (invocation.thread, &invocation.call);
 
-        if thread >= run.plan.clients() {
+        if run.plan.runs_commands(thread) {
             return self.call_command(run, invocation);
         }
 
@@ -122,7 +141,7 @@ impl Clients {
     /// Returns whether a thread's client has taken its operation.
     pub(super) fn has_begun(&self, run: &RunContext, thread: usize) -> bool {
         // Test commands have their own time limit.
-        thread < run.plan.clients() && !self.threads[thread].is_starting()
+        !run.plan.runs_commands(thread) && !self.threads[thread].is_starting()
     }
 
     /// Returns whether a client has yet to take its operation.
@@ -201,6 +220,9 @@ impl Clients {
             spans_fault: faults != self.threads[thread].faults_at_call,
         };
         if run.has_begun {
+            if let Some(router) = &self.router {
+                nodes.accepting = router.record(run, &ended);
+            }
             run.count_update_of_new_member(&ended);
             run.recovery.record(ended);
         } else {

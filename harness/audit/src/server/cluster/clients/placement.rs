@@ -19,15 +19,23 @@ impl Clients {
             .unwrap_or_else(|| run.plan.settings.node_of_client(thread))
     }
 
+    /// Returns the number of clients after the faults. If too few clients had to look for the leader, each node gets one.
+    pub(crate) fn final_count(&self, run: &RunContext) -> usize {
+        let clients = run.plan.clients();
+        let has_spares =
+            self.router.is_some() && self.threads[clients..].iter().any(|it| it.began.is_some());
+        clients.max(usize::from(has_spares) * run.plan.settings.served_nodes())
+    }
+
     pub(crate) fn client_nodes(&self, run: &RunContext) -> BTreeSet<NodeId> {
-        (0..run.plan.clients())
+        (0..self.final_count(run))
             .map(|it| self.node_of(run, it))
             .collect()
     }
 
     /// Moves all clients to nodes that are certainly members.
     pub(crate) fn move_to_members(&mut self, run: &mut RunContext, nodes: &Nodes) {
-        (0..run.plan.clients()).for_each(|thread| self.place(run, nodes, thread, true));
+        (0..self.final_count(run)).for_each(|thread| self.place(run, nodes, thread, true));
     }
 
     /// Moves an idle client if that is due. If `is_forced`, it goes to a member in any case.

@@ -56,6 +56,8 @@ pub(crate) struct Nodes {
     bootstrap_state: BootstrapState,
     /// The program that reports the leader, if there is one.
     leader: Option<LeaderWatch>,
+    /// The only node that accepts updates, if clients have found one.
+    pub(super) accepting: Option<NodeId>,
     /// The programs of user-defined faults.
     scripts: OwnFaults,
 
@@ -113,6 +115,7 @@ impl Nodes {
             stops: Stops::default(),
             bootstrap_state: BootstrapState::Idle,
             leader: None,
+            accepting: None,
             scripts: OwnFaults::default(),
             disks: Disks::default(),
             damage: Damage::default(),

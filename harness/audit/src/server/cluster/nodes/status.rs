@@ -45,8 +45,10 @@ impl Nodes {
 
     pub(crate) fn leaders(&self, run: &RunContext) -> Vec<NodeId> {
         let reported = || {
-            let leaders = self.events.leaders().into_iter();
+            let mut leaders = self.events.leaders();
+            leaders.extend(self.accepting.filter(|_| leaders.is_empty()));
             leaders
+                .into_iter()
                 .filter(|node| self.servers[node.index()].is_up())
                 .collect()
         };

@@ -51,7 +51,7 @@ impl Recovery<'_> {
 
     pub(super) fn threads_at(&self, node: NodeId) -> Vec<usize> {
         let (run, clients) = (&self.cluster.run, &self.cluster.clients);
-        (0..run.plan.clients())
+        (0..clients.final_count(run))
             .filter(|it| clients.node_of(run, *it) == node)
             .collect()
     }

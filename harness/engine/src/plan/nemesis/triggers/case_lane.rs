@@ -147,6 +147,10 @@ impl CaseLane {
         })
     }
 
+    pub(super) fn postpone(&mut self, by_us: u64) {
+        self.due_us += by_us;
+    }
+
     pub(super) fn note_success(&mut self, now_us: u64) {
         self.successes += u64::from(now_us >= self.last_end_us);
     }

@@ -191,6 +191,16 @@ impl OverlappingLanes {
         self.run.allowed.end_us = end_us;
     }
 
+    pub(crate) fn postpone(&mut self, by_us: u64) {
+        self.run.allowed.end_us += by_us;
+        for lane in &mut self.lanes {
+            lane.postpone(by_us);
+        }
+        for (at_us, _) in self.upgrades.iter_mut().flatten() {
+            *at_us += by_us;
+        }
+    }
+
     pub(crate) fn learn_timers(&mut self, seen_us: &[u64]) {
         self.run.allowed.timers.seen_us = seen_us.to_vec();
     }

@@ -1,0 +1,51 @@
+//! The threads of a run: first the clients, and then either test commands or spare clients.
+
+use tribunal_engine::plan::nemesis::Topology;
+
+use super::Plan;
+use crate::embedded;
+
+/// The number of threads for each node, if operations are routed. Longer bursts found no more bugs in a simulation.
+const THREADS_PER_NODE: usize = 16;
+
+impl Plan {
+    /// Returns the number of clients.
+    pub(crate) fn clients(&self) -> usize {
+        if self.has_clients() {
+            self.options.concurrency
+        } else {
+            0
+        }
+    }
+
+    /// Returns whether any client at any node may make any operation. The clients of databases find their primary
+    /// themselves.
+    pub(crate) fn routes_operations(&self) -> bool {
+        self.has_clients()
+            && self.settings.served_nodes() > 1
+            && self.topology() == Topology::Replicas
+            && self.settings.templates.is_empty()
+            && self.database_protocol().is_none()
+            && embedded::host().is_none()
+            && !self.has_own_workload()
+            && !self.declarations().has_sessions()
+    }
+
+    /// Returns the number of clients that start only if a node gets more operations than its own clients can take.
+    pub(crate) fn spare_clients(&self) -> usize {
+        let threads =
+            usize::from(self.routes_operations()) * THREADS_PER_NODE * self.settings.served_nodes();
+        threads.saturating_sub(self.clients())
+    }
+
+    pub(crate) fn threads(&self) -> usize {
+        let is_beside = self.has_clients() && !self.settings.templates.is_empty();
+        let commands = usize::from(is_beside) * self.settings.tables.template.concurrency();
+        self.options.concurrency + commands + self.spare_clients()
+    }
+
+    /// Returns whether a thread runs test commands, and no client.
+    pub(crate) fn runs_commands(&self, thread: usize) -> bool {
+        thread >= self.clients() && !(self.has_clients() && self.settings.templates.is_empty())
+    }
+}
