@@ -141,16 +141,21 @@ impl Plan {
         let mut depth = SeedChoices::of(seed).warm_up_depth;
         depth.updates /= 10;
 
+        let declarations = self.world.codec.declarations();
+        let clients = (0..self.options.concurrency).map(|it| NodeId::from_index(it % nodes));
         Some(WarmOptions {
             faults: AllowedFaults {
                 operation_us: (1e6 / self.rate_per_s) as u64,
                 ..AllowedFaults::timed(families, nodes, ELECTION_US, self.options.time_limit_us)
             },
-            clients: Vec::from_iter(
-                (0..self.options.concurrency).map(|it| NodeId::from_index(it % nodes)),
-            ),
+            placed: clients
+                .clone()
+                .enumerate()
+                .filter(|_| !declarations.has_sessions())
+                .collect(),
+            clients: clients.collect(),
             depth,
-            declarations: self.world.codec.declarations(),
+            declarations,
             operations_max: self.options.operations,
             start_us,
             keeps_rate: false,

@@ -35,8 +35,10 @@ pub enum Technique {
     Mixed,
     /// The profile `crashes`
     Crashes,
-    /// The profile `chase`
-    Chase,
+    /// The profile `rotation`
+    Rotation,
+    /// Runs with only one or two families of faults
+    Simple,
     /// The profile `race`
     Race,
 }

@@ -87,6 +87,8 @@ pub struct SeedChoices {
     /// True if a branch replaces its lanes of faults.
     pub redraws_lanes: bool,
     pub warm_up_depth: Depth,
+    /// The number of the run within its block. A search begins at 0.
+    pub position: usize,
     pub fault_profile: Turn,
     pub stated_timer: Turn,
     pub test_commands: Turn,
@@ -105,6 +107,7 @@ impl SeedChoices {
             reseeds_world: NEW_WORLD_SEED.contains(seed),
             redraws_lanes: seed & NEW_LANES_BIT != 0,
             warm_up_depth: DEPTHS[(seed / CALL_SITES.every) as usize % DEPTHS.len()],
+            position: (seed % SEEDS_PER_BLOCK) as usize,
             fault_profile: Turn(seed),
             stated_timer: Turn(seed / STATED_TIMER.every),
             test_commands: Turn(seed.wrapping_add(seed / COMMANDS_SKIP_EVERY) % COMMAND_TURNS),

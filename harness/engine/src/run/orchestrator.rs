@@ -12,7 +12,7 @@ use tribunal_histories::{Kind, NodeId, SortedSet, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Generator, Interpreter, Invocation, Next};
-use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault, released};
+use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault, Outcome, released};
 use crate::run::coverage::{Coverage, CoverageWatch};
 
 /// Decides what clients do and which faults happen in a run.
@@ -97,10 +97,15 @@ impl Orchestrator {
         kind: Kind,
         value: &Value,
     ) {
-        if kind == Kind::Ok {
+        if self.nemesis.has_overlap() {
             let call = self.interpreter.call_of(thread);
-            let is_read = call.is_some_and(|it| self.watch.declarations.is_read(it));
-            self.nemesis.note_success(now_us, !is_read);
+            self.nemesis.note_outcome(Outcome {
+                began_us: self.watch.began_us(thread).unwrap_or(now_us),
+                ended_us: now_us,
+                node,
+                is_update: !call.is_some_and(|it| self.watch.declarations.is_read(it)),
+                kind,
+            });
         }
         self.watch.complete(now_us, thread, node, kind, value);
         self.interpreter.complete(now_us, thread, kind, value);

@@ -73,7 +73,9 @@ impl SystemUnderTest for Cluster {
     }
 
     fn give_up(&mut self, thread: usize) -> Completion {
-        self.clients.give_up(&mut self.run, &mut self.nodes, thread)
+        let completion = self.clients.give_up(&mut self.run, &mut self.nodes, thread);
+        self.check_majority();
+        completion
     }
 
     fn admit(&mut self, fault: Fault) -> Option<Fault> {
@@ -102,7 +104,12 @@ impl SystemUnderTest for Cluster {
         {
             triggers.read();
         }
-        self.clients.completions(&mut self.run, &mut self.nodes)
+
+        let completions = self.clients.completions(&mut self.run, &mut self.nodes);
+        if !completions.is_empty() {
+            self.check_majority();
+        }
+        completions
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
@@ -165,6 +172,7 @@ impl SystemUnderTest for Cluster {
             progress: Progress::default(),
         };
         self.run.log.now_ns = u64::try_from(self.run.start.elapsed().as_nanos()).ok();
+        nemesis.insist(|| self.should_await_majority());
         let steered = self.steering.poll(nemesis, &context);
         if let Some(seed) = self.run.supervisor_result(steered).flatten() {
             self.nodes.choose_installation(&mut self.run, seed);

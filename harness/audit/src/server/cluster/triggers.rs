@@ -173,16 +173,6 @@ fn trap_for_trigger(trigger: &CallTrigger) -> Trap {
             sites: sites.bits(),
             mean_us,
         },
-        CallFilter::Successor { silence_us } => Rule::Successor { silence_us },
-        CallFilter::Burst {
-            point,
-            silence_us,
-            repeats,
-        } => Rule::Burst {
-            point,
-            silence_us,
-            repeats,
-        },
     };
 
     Trap {

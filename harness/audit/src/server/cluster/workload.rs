@@ -18,7 +18,7 @@ use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
 use crate::server::recovery::fresh::SharedFresh;
-use crate::world::{as_scripted, given_script};
+use crate::world::{as_scripted, given_script, is_warm};
 use crate::{Time, embedded};
 
 /// Pause before a failed final read is retried, in microseconds.
@@ -65,7 +65,9 @@ impl Cluster {
             options.generator = on_first(plan.clients(), options.generator);
         }
         let mut length_us = self.run.profile.time_limit_us;
-        if let Some(warm) = plan.warm_options(seed, setup_us, listing.available()) {
+        if let Some(warm) =
+            plan.warm_options(seed, setup_us, listing.available(), self.clients.start_us)
+        {
             options.generator = self.steering.warm(warm, options.generator);
             options.nemesis = Nemesis::default();
             length_us = u64::MAX;
@@ -113,6 +115,10 @@ impl Cluster {
         if self.run.plan.clients() == 0 {
             return;
         }
+        if is_warm() && self.clients.router.is_some() {
+            self.clients.measure_start(&mut self.run);
+        }
+
         let Some(harmless_call) = self.run.plan.declarations().harmless_call else {
             // Any operation of this workload may change something, so the clients are only started. In a world, that
             // takes no time.

@@ -35,6 +35,8 @@ pub(crate) struct RunProfile {
 pub struct SearchOptions {
     /// True if the user has not chosen the length of a run, so that runs with overlap may be shorter or longer.
     pub shortens: bool,
+    /// True if the user has not chosen the number of clients, so that a burst may have more.
+    pub adds_clients: bool,
     pub without: Vec<Technique>,
 }
 
@@ -132,6 +134,7 @@ impl Plan {
             without: self.search.without.clone(),
             has_aimed: self.search.uses(Technique::Aim),
             can_race: profile.can_race,
+            has_clients: self.has_clients(),
         })
     }
 

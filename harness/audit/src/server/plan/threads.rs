@@ -2,11 +2,16 @@
 
 use tribunal_engine::plan::nemesis::Topology;
 
+use tribunal_histories::NodeId;
+
 use super::Plan;
 use crate::embedded;
 
 /// The number of threads for each node, if operations are routed. Longer bursts found no more bugs in a simulation.
 const THREADS_PER_NODE: usize = 16;
+
+/// The virtual time that the starts of one node's spare clients may take in a rotation. It counts their system calls.
+const STARTS_US: u64 = 3_000;
 
 impl Plan {
     /// Returns the number of clients.
@@ -36,6 +41,21 @@ impl Plan {
         let threads =
             usize::from(self.routes_operations()) * THREADS_PER_NODE * self.settings.served_nodes();
         threads.saturating_sub(self.clients())
+    }
+
+    /// Lists the threads on which a rotation places its operations, if a client takes this long to start. The router
+    /// runs them on the clients that have started first.
+    pub(super) fn placed_threads(&self, client_start_us: u64) -> Vec<(usize, NodeId)> {
+        let (clients, nodes) = (self.clients(), self.settings.served_nodes());
+        let added =
+            usize::from(self.search.adds_clients) * (STARTS_US / client_start_us.max(1)) as usize;
+        let count = (clients + added * nodes).min(self.spare_clients());
+        if count < nodes {
+            return Vec::new();
+        }
+        (clients..clients + count)
+            .map(|it| (it, self.settings.node_of_client(it)))
+            .collect()
     }
 
     pub(crate) fn threads(&self) -> usize {

@@ -36,6 +36,7 @@ impl Plan {
         seed: u64,
         start_us: u64,
         listed: Option<usize>,
+        client_start_us: u64,
     ) -> Option<WarmOptions> {
         if !is_warm() {
             return None;
@@ -51,6 +52,7 @@ impl Plan {
         Some(WarmOptions {
             faults: self.allowed_faults(seed)?,
             clients: self.client_nodes(),
+            placed: self.placed_threads(client_start_us),
             declarations: self.declarations(),
             depth,
             operations_max: self.options.operations.min(listed.unwrap_or(usize::MAX)),

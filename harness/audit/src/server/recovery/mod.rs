@@ -56,6 +56,8 @@ pub(super) struct RecoveryRecord {
     pub(super) after_heal: Vec<Ended>,
     /// The end of the faults and of the operator's work, once that has come.
     pub(super) healed_us: Option<u64>,
+    /// The updates that have failed since the last success and the last fault, although they have worked before.
+    pub(super) failed_updates: Vec<Ended>,
     /// The nodes that led when a fault began or ended.
     pub(super) leaders: NodeSet,
     /// The consensus groups in which several nodes had reported entries before the first fault.
@@ -71,6 +73,21 @@ impl RecoveryRecord {
     /// Returns whether all faults have ended.
     pub(super) fn has_begun(&self) -> bool {
         self.healed_us.is_some()
+    }
+
+    /// Records an update of the workload that the state of the data cannot prevent.
+    pub(super) fn record_update(&mut self, ended: &Ended) {
+        if ended.kind == Kind::Ok
+            || self
+                .failed_updates
+                .first()
+                .is_some_and(|it| it.faults != ended.faults)
+        {
+            self.failed_updates.clear();
+        }
+        if ended.kind != Kind::Ok && self.operations.has_worked(&ended.call) {
+            self.failed_updates.push(ended.clone());
+        }
     }
 
     pub(super) fn record(&mut self, ended: Ended) {

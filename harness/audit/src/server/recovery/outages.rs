@@ -62,7 +62,7 @@ pub(crate) struct Outages {
 }
 
 /// Returns the replicas that have no link with a majority, in either direction.
-fn isolated(grudge: &Grudge, replicas: NodeSet) -> NodeSet {
+pub(crate) fn isolated(grudge: &Grudge, replicas: NodeSet) -> NodeSet {
     let is_isolated = |node: &NodeId| {
         let cut = replicas
             .iter()

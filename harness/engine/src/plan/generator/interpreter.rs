@@ -41,6 +41,10 @@ impl Context {
         threads.clone().filter(is_free)
     }
 
+    pub(crate) fn is_free(&self, thread: usize) -> bool {
+        self.in_flight[thread].is_none()
+    }
+
     /// Returns the current process of each thread.
     pub(super) fn processes(&self) -> impl Iterator<Item = u32> {
         self.processes[self.threads.clone()].iter().copied()

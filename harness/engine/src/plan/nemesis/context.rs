@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::{Kind, NodeId, SortedMap};
 
 /// What a nemesis knows about the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,4 +37,15 @@ pub struct Progress {
     pub outlasted_us: SortedMap<&'static str, Option<u64>>,
     /// True if clients have succeeded at every node since the last such fault ended.
     pub is_recovered: bool,
+}
+
+/// An operation that has ended.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Outcome {
+    pub(crate) began_us: u64,
+    pub(crate) ended_us: u64,
+    /// The node of its client, if that is known.
+    pub(crate) node: Option<NodeId>,
+    pub(crate) is_update: bool,
+    pub(crate) kind: Kind,
 }

@@ -49,6 +49,7 @@ mod triggers;
 
 #[doc(hidden)]
 pub use added::add as enable_family;
+pub(crate) use context::Outcome;
 pub use context::{NemesisContext, Progress};
 pub use family::{Family, Variant};
 use family::{Plan, RoundContext};
@@ -81,9 +82,10 @@ pub use scheduler::Nemesis;
 pub(crate) use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use shape::Shape;
+pub(crate) use triggers::Request;
 pub use triggers::{
-    AllowedFaults, CallFilter, CallTrigger, Sites, StepClass, StepTriggers, SystemCall, Timers,
-    Topology, Trigger,
+    AllowedFaults, CallFilter, CallTrigger, Ending, RotationRound, Sites, StepClass, StepTriggers,
+    SystemCall, Timers, Topology, Trigger,
 };
 
 #[expect(deprecated, reason = "a released path")]

@@ -6,12 +6,14 @@ use std::ops::Range;
 use tracing::debug;
 use tribunal_histories::{NodeId, NodeSet};
 
-use super::context::NemesisContext;
+use super::context::{NemesisContext, Outcome};
 use super::fault::{DiskLoss, Fault};
 use super::lane::{Lane, LeaderRounds, NextFault};
 use super::leases::LeftOut;
 use super::members::Members;
-use super::triggers::{AllowedFaults, CallTrigger, OverlappingLanes, StepTriggers, Trigger};
+use super::triggers::{
+    AllowedFaults, CallTrigger, OverlappingLanes, Rotation, StepTriggers, Trigger,
+};
 use crate::plan::nemesis::StepClass;
 use crate::plan::stream::Stream;
 use crate::util::log::NEMESIS;
@@ -166,24 +168,45 @@ impl Nemesis {
             .map_or_else(Vec::new, OverlappingLanes::take_extensions)
     }
 
-    /// Returns whether the overlapping faults leave all nodes but one alone.
-    pub(crate) fn has_one_target(&self) -> bool {
-        self.overlapping
-            .as_ref()
-            .is_some_and(OverlappingLanes::has_one_target)
+    /// Returns whether the overlapping faults leave out families or nodes on purpose.
+    pub(crate) fn is_narrow(&self) -> bool {
+        self.overlapping.as_ref().is_some_and(|it| it.is_narrow)
+    }
+
+    pub(crate) fn note_outcome(&mut self, outcome: Outcome) {
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.note_outcome(outcome);
+        }
+    }
+
+    /// Schedules the next faults of the rotation, and returns it if the run has one.
+    pub(crate) fn rotate(&mut self, context: &NemesisContext) -> Option<&mut Rotation> {
+        let lanes = self.overlapping.as_mut()?;
+        lanes.follow(self.members);
+        let faults = lanes.rotate(context);
+        if !faults.is_empty() {
+            self.pending.plan.extend(faults);
+            self.pending.plan.make_contiguous().sort_by_key(|it| it.0);
+        }
+        lanes.rotation.as_mut()
+    }
+
+    /// Keeps the minority of a rotation away for as long as a majority that has stalled `must_serve`.
+    #[doc(hidden)]
+    pub fn insist(&mut self, must_serve: impl FnOnce() -> bool) {
+        if let Some(rotation) = self
+            .overlapping
+            .as_mut()
+            .and_then(|it| it.rotation.as_mut())
+        {
+            rotation.insist(must_serve);
+        }
     }
 
     /// Lets new overlapping faults wait, or go on.
     pub(crate) fn hold_back(&mut self, is_held_back: bool) {
         if let Some(lanes) = &mut self.overlapping {
             lanes.is_held_back = is_held_back;
-        }
-    }
-
-    /// Records that an operation has succeeded. Overlapping faults leave a cluster time for that.
-    pub(crate) fn note_success(&mut self, now_us: u64, is_update: bool) {
-        if let Some(lanes) = &mut self.overlapping {
-            lanes.note_success(now_us, is_update);
         }
     }
 
@@ -218,22 +241,11 @@ impl Nemesis {
 
     /// Schedules the overlapping rounds of the next 25 ms. Returns the new triggers that the runtime must watch for.
     pub fn plan_ahead(&mut self, context: &NemesisContext) -> Vec<CallTrigger> {
+        self.rotate(context);
         let Some(lanes) = &mut self.overlapping else {
             return Vec::new();
         };
 
-        for postponement in lanes.prolong(context.time_us) {
-            let plan = self.pending.plan.make_contiguous();
-            for (at_us, _) in plan
-                .iter_mut()
-                .filter(|it| postponement.faults.contains(it))
-            {
-                *at_us += postponement.by_us;
-            }
-            plan.sort_by_key(|it| it.0);
-        }
-
-        lanes.follow(self.members);
         let triggers = lanes.triggers(context.time_us);
         for round in lanes.timed_rounds(context) {
             self.schedule(round);

@@ -88,6 +88,10 @@ impl CoverageWatch {
         self.in_flight.insert(thread, open);
     }
 
+    pub(crate) fn began_us(&self, thread: usize) -> Option<u64> {
+        self.in_flight.get(&thread).map(|it| it.began_us)
+    }
+
     /// Records how the operation of a thread ended, and at which node, if that is known.
     pub(crate) fn complete(
         &mut self,

@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use tribunal_histories::{Kind, NodeId};
 
+use super::placement::Placement;
 use super::read_back::ReadBack;
 use crate::plan::declarations::{Declarations, Effect};
 use crate::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
@@ -64,6 +65,9 @@ pub(super) struct Load {
     pub(super) large_values: Vec<(u64, u64)>,
     pub(super) read_back: ReadBack,
     read_back_us: Option<u64>,
+    pub(super) placement: Placement,
+    /// True if the requests of a rotation replace the steady load.
+    pub(super) is_placed: bool,
     /// The periods of long faults and waits, which have few operations.
     pub(super) extensions: Vec<Range<u64>>,
     /// Makes the operations of runs with the same warm-up differ.
@@ -104,6 +108,8 @@ impl Load {
             large_values: Vec::new(),
             read_back: ReadBack::default(),
             read_back_us: None,
+            placement: Placement::new(declarations),
+            is_placed: false,
             extensions: Vec::new(),
             salt: 0,
             end_us: u64::MAX,
@@ -144,6 +150,9 @@ impl Load {
         }
 
         context.draw = context.draw.fork(self.salt ^ now_us);
+        if self.is_placed {
+            return self.placed_operation(context);
+        }
         if let Some(next) = self
             .timed_read(context)
             .or_else(|| self.due_read_back(context))
@@ -197,6 +206,14 @@ impl Load {
         Next::Pending {
             until_us: times.filter(|at_us| *at_us > now_us).min(),
         }
+    }
+
+    fn placed_operation(&mut self, context: &mut Context) -> Next {
+        let mut next = self.placement.next(&mut self.operations, context);
+        if let Next::Operation(invocation) = &mut next {
+            self.enlarge(&mut invocation.call, context.time_us);
+        }
+        next
     }
 
     /// Returns a read for a client whose time has come.
@@ -286,9 +303,11 @@ impl Load {
     }
 
     pub(super) fn update(&mut self, context: &mut Context, event: &Update<'_>) {
-        self.operations.update(context, event);
+        self.placement.update(&mut self.operations, context, event);
 
-        let client = &mut self.clients[event.invocation.thread];
+        let Some(client) = self.clients.get_mut(event.invocation.thread) else {
+            return;
+        };
         if event.kind == Kind::Invoke {
             client.began_us = Some(context.time_us);
             self.begun += 1;

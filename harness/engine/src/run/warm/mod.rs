@@ -15,6 +15,7 @@
 //! It is still a part of each of them: its operations are checked, and a run replays without the search that found it.
 
 mod load;
+mod placement;
 mod rare_work;
 mod read_back;
 mod roles;
@@ -38,16 +39,18 @@ use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::Depth;
 use crate::plan::nemesis::{
-    AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, Timers, log_uniform,
+    AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, Timers, Topology, log_uniform,
 };
 use crate::plan::stream::Stream;
 use crate::plan::workload::large_values::SIZES;
 use crate::run::feedback::Profile;
 use crate::util::log::NEMESIS;
 
-/// The length of the phase with faults, in time scales, and its lower limit.
-const LENGTH: u64 = 13;
-const LENGTH_MIN_US: u64 = 3_000_000;
+/// The lower limit of the time scale in which the length of a run is measured.
+const LENGTH_UNIT_MIN_US: u64 = 230_000;
+
+/// The time from the last round of a rotation to the end of its run.
+const AFTER_ROTATION_US: u64 = 10_000;
 
 /// The longest wait for the first successful update of a run.
 pub const FIRST_SERVICE_MAX_US: u64 = 30_000_000;
@@ -111,6 +114,8 @@ pub struct WarmOptions {
     pub faults: AllowedFaults,
     /// The node of each client.
     pub clients: Vec<NodeId>,
+    /// The threads on which a rotation may place operations, with their nodes. Without any, it keeps the steady load.
+    pub placed: Vec<(usize, NodeId)>,
     pub depth: Depth,
     pub declarations: Declarations,
     /// The number of operations after which the workload ends.
@@ -166,12 +171,16 @@ impl Generator for SharedLoad {
 impl WarmRun {
     /// Prepares a run of these operations, which must have no pace and no time limit of their own.
     pub fn new(options: WarmOptions, operations: Box<dyn Generator>) -> Self {
-        let load = Load::new(
+        let mut load = Load::new(
             operations,
             options.declarations,
             &options.clients,
             options.faults.operation_us,
         );
+        if options.operations_max == usize::MAX && !options.keeps_rate {
+            load.placement.threads.clone_from(&options.placed);
+        }
+
         Self {
             load: SharedLoad(Arc::new(Mutex::new(load))),
             warm_up: WarmUp::new(options.clone()),
@@ -232,7 +241,11 @@ impl WarmRun {
         let traits = faults.profile(seed);
         let is_heavy = rng.chance(traits.heavy_load_ppm) && !self.options.keeps_rate;
         self.draw_load(&mut faults, profile, is_heavy, &mut rng);
-        self.draw_large_values(value_bytes_max, faults.end_us, &mut rng);
+        // A rotation mostly ends long before its time is up.
+        if traits.name == Technique::Rotation {
+            self.length_us /= 6;
+        }
+        self.draw_large_values(value_bytes_max, now_us + self.length_us, &mut rng);
         if self.reads_back() {
             self.load.lock().read_back.chance_ppm = traits.read_back_ppm;
         }
@@ -252,6 +265,8 @@ impl WarmRun {
                 .lock()
                 .set_pace(self.options.faults.operation_us, 1_000_000);
             self.length_us / 3
+        } else if traits.name == Technique::Rotation {
+            0
         } else {
             log_uniform(&mut rng, self.scale_us / 64, self.scale_us / 2)
         };
@@ -262,8 +277,10 @@ impl WarmRun {
             self.last_crash = faults.crash_of_all(&mut rng);
         }
         debug!(target: NEMESIS, at_us = now_us, length_us = self.length_us, value_bytes_max, "warmed up: {profile:?}");
+        let has_services = faults.topology == Topology::Services;
         nemesis.begin_overlap(faults, seed);
-        if nemesis.has_one_target() {
+        nemesis.hold_back(self.awaits_work);
+        if nemesis.is_narrow() && (value_bytes_max == 0 || has_services) {
             self.last_crash = None;
         }
         timing_seed
@@ -286,14 +303,20 @@ impl WarmRun {
         self.scale_us = scale_us;
         self.roles.scale_us = scale_us;
 
+        faults.time_scale_us = Some(scale_us);
+
         // A system with slow elections needs more time than a run without a warm-up has.
+        let traits = faults.profile(seed);
         if self.options.may_extend {
-            faults.end_us *= 2;
+            faults.end_us *= if traits.name == Technique::Rotation {
+                8
+            } else {
+                2
+            };
         }
-        self.length_us = (LENGTH * scale_us).max(LENGTH_MIN_US).min(faults.end_us);
+        self.length_us = (traits.length * scale_us.max(LENGTH_UNIT_MIN_US)).min(faults.end_us);
         self.latest_end_us = now_us + faults.end_us;
         (faults.begin_us, faults.end_us) = (now_us, now_us + self.length_us);
-        faults.time_scale_us = Some(scale_us);
         faults.recovery_us = profile.recovery_us.unwrap_or_default();
 
         if self.options.may_extend {
@@ -388,12 +411,15 @@ impl WarmRun {
 
         let mut absent = &nemesis.cut_off | &context.paused;
         absent.extend(NodeId::all(context.nodes).filter(|it| !context.up.contains(it)));
-        let may_hang = self
-            .silence
-            .is_suspicious(&load.clients, &absent, now_us, self.scale_us);
+        let mut may_hang = !load.is_placed
+            && self
+                .silence
+                .is_suspicious(&load.clients, &absent, now_us, self.scale_us);
         // An outage would keep the rare work from meeting the follower that catches up.
         let is_catching_up = self.awaits_work && now_us < self.lag_ends_us + self.scale_us / 2;
         nemesis.hold_back(may_hang || is_catching_up);
+        may_hang |= follow_rotation(load, nemesis, context);
+
         if let Some(loss) = self
             .last_crash
             .take_if(|_| !may_hang && load.end_us <= now_us + 60_000)
@@ -402,12 +428,38 @@ impl WarmRun {
             nemesis.schedule(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);
         }
 
-        let absent = absent.into_iter().collect();
-        self.roles.assign(load, absent, nemesis, context);
+        if !load.is_placed {
+            self.roles
+                .assign(load, absent.into_iter().collect(), nemesis, context);
+        }
     }
 
     /// Returns when the phase with faults ends.
     pub fn end_us(&self) -> u64 {
-        self.load.lock().end_us
+        self.load.lock().end_us.min(self.latest_end_us)
     }
+}
+
+/// Passes the requests of a rotation to the clients, and lets it decide when they end. Returns whether it has stalled.
+fn follow_rotation(load: &mut Load, nemesis: &mut Nemesis, context: &NemesisContext) -> bool {
+    let Some(rotation) = nemesis.rotate(context).filter(|it| it.has_begun()) else {
+        return false;
+    };
+
+    load.is_placed = !load.placement.threads.is_empty();
+    load.end_us = if rotation.is_over() {
+        load.end_us.min(context.time_us + AFTER_ROTATION_US)
+    } else {
+        u64::MAX
+    };
+
+    let has_stalled = rotation.has_stalled();
+    for request in std::mem::take(&mut rotation.requests)
+        .into_iter()
+        .filter(|_| load.is_placed)
+    {
+        nemesis.wake_at(request.at_us);
+        load.placement.request(request);
+    }
+    has_stalled
 }

@@ -41,6 +41,7 @@ fn warm_run(selection: &str, operations_max: usize) -> WarmRun {
     let options = WarmOptions {
         faults: AllowedFaults::timed(whole.collect(), 3, 1_500_000, 10_000_000),
         clients: (0..6).map(|it| NodeId(it % 3)).collect(),
+        placed: (0..6).map(|it| (it, NodeId::from_index(it % 3))).collect(),
         depth: DEPTH,
         declarations: Declarations::built_in(Entry::find("append").unwrap()),
         operations_max,
@@ -135,12 +136,13 @@ fn a_race_reads_updates_back_at_once() {
         let mut run = warm_run("pause", usize::MAX);
         let faults = &mut run.options.faults;
         (faults.has_aimed, faults.can_race, faults.without) = (true, true, without);
+        faults.time_scale_us = Some(FAILOVER_MIN_US);
         let seed = (0..16).find(|it| faults.profile(*it).name == Technique::Race);
         run.begin_faults(seed.unwrap(), 0, 0, &mut Nemesis::default());
 
         let mut clients = Interpreter::new(run.generator(), 6, 0);
         let (mut last_update, mut count) = (None, 0);
-        for now_us in (0..LENGTH_MIN_US).step_by(10) {
+        for now_us in (0..run.end_us()).step_by(10) {
             let Next::Operation(it) = clients.next(now_us) else {
                 continue;
             };

@@ -20,7 +20,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
-use tribunal_engine::plan::nemesis::{AllowedFaults, Capability, Nemesis, Pace, Selection};
+use tribunal_engine::plan::nemesis::{
+    AllowedFaults, Capability, Nemesis, Pace, Selection, Topology,
+};
 use tribunal_engine::plan::script::Script;
 use tribunal_protocols::draw::{Domain, Draw};
 
@@ -171,6 +173,11 @@ impl<S: Spec> Plan<S> {
         AllowedFaults {
             time_scale_us: Some(patience_us),
             begin_us: now_us,
+            topology: if self.nodes == 1 {
+                Topology::Single
+            } else {
+                Topology::Tasks
+            },
             ..AllowedFaults::timed(families, self.nodes, patience_us, self.healed_us())
         }
     }

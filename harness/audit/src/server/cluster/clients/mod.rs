@@ -47,6 +47,8 @@ pub(crate) struct Clients {
     silent_exits: Option<usize>,
     commands: Commands,
     forgery: Forgery,
+    /// The virtual time that the start of a client takes, if that was measured.
+    pub(super) start_us: u64,
     /// Present if operations may change their node.
     pub(super) router: Option<Router>,
 }
@@ -62,6 +64,7 @@ impl Clients {
             silent_exits: Some(0),
             commands: Commands::new(run.plan.turns(run.seed)),
             forgery: Forgery::default(),
+            start_us: 0,
             router: run.plan.routes_operations().then(|| Router::new(&run.plan)),
         }
     }
@@ -224,6 +227,12 @@ impl Clients {
                 nodes.accepting = router.record(run, &ended);
             }
             run.count_update_of_new_member(&ended);
+            let operation = run.plan.declarations().of(ended.call.function);
+            if operation.is_update(&ended.call.value)
+                && (kind == Kind::Ok || !operation.may_be_refused())
+            {
+                run.recovery.record_update(&ended);
+            }
             run.recovery.record(ended);
         } else {
             run.recovery.operations.record_setup(&ended);

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 use std::process::ExitStatus;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tribunal_engine::plan::declarations::defaults::CRASH;
+use tribunal_engine::util::log::NEMESIS;
 use tribunal_histories::Kind;
+use tribunal_virtual_time::hosts;
 
 use super::Clients;
 use super::thread::client_name;
@@ -20,7 +22,21 @@ use crate::server::exit_rules::client_crash;
 use crate::server::failure::failed;
 use crate::server::violations::Violation;
 
+/// The longest start of a client that is measured.
+const MEASURED_MAX: Duration = Duration::from_millis(10);
+
 impl Clients {
+    /// Starts the first client of a world, and measures what that costs.
+    pub(crate) fn measure_start(&mut self, run: &mut RunContext) {
+        run.supervisor_result(hosts::await_idle(MEASURED_MAX));
+        let began_us = run.now_us();
+        self.start_client(run, 0);
+        run.supervisor_result(hosts::await_idle(MEASURED_MAX));
+
+        self.start_us = run.now_us() - began_us;
+        tracing::debug!(target: NEMESIS, start_us = self.start_us, "a client has started");
+    }
+
     /// Starts all clients, and waits until they are ready for an operation.
     pub(crate) fn start_all(&mut self, run: &mut RunContext, stop: &dyn Fn() -> bool) {
         (0..run.plan.clients()).for_each(|thread| self.start_client(run, thread));

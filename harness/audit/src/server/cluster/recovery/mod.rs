@@ -14,6 +14,7 @@ mod conclusion;
 mod eventually;
 mod finals;
 mod followers;
+mod majority;
 pub(super) mod patience;
 mod probes;
 

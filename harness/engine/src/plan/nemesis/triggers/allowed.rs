@@ -28,6 +28,8 @@ pub enum Topology {
     Replicas,
     /// Different programs without a leader, such as a database, an API and workers.
     Services,
+    /// The nodes of an async service. Regression files name their runs by seeds, so their profiles must not change.
+    Tasks,
 }
 
 /// The limits within which overlapping faults are drawn.
@@ -68,6 +70,8 @@ pub struct AllowedFaults {
     pub has_aimed: bool,
     /// True if triggers can wait for any call of a node with several threads.
     pub can_race: bool,
+    /// True if clients show the progress of the cluster.
+    pub has_clients: bool,
 }
 
 impl AllowedFaults {
@@ -102,6 +106,7 @@ impl AllowedFaults {
             without: Vec::new(),
             has_aimed: false,
             can_race: false,
+            has_clients: true,
         }
     }
 
@@ -117,6 +122,21 @@ impl AllowedFaults {
         let has_minority =
             has_variant("minority") || name == "partition" && has_variant("majority");
         self.has(name) || has_variant("one") || has_minority && self.nodes > 2
+    }
+
+    /// Returns whether a minority can be taken away while clients go on.
+    pub(super) fn can_rotate(&self) -> bool {
+        let has_outages = ["partition", "pause", "kill"]
+            .iter()
+            .any(|it| self.can_hit_one(it));
+        self.nodes >= 3 && self.has_clients && has_outages && self.uses(Technique::Overlap)
+    }
+
+    /// Returns the size of the largest minority of this many members that may be away.
+    pub(super) fn minority_of(&self, members: usize) -> usize {
+        let is_for_one = self.families.iter().any(|it| it.0.name.ends_with(":one"));
+        let most = if is_for_one { 1 } else { self.down_max };
+        (members.saturating_sub(1) / 2).min(most).max(1)
     }
 
     pub(crate) fn guess_time_scale_us(&self, rng: &mut Draw) -> u64 {

@@ -61,14 +61,6 @@ pub enum CallFilter {
     },
     /// Any point after about `mean_us`, each with the same chance.
     Any { sites: Sites, mean_us: u64 },
-    /// A kind of message that only the spared node has sent in the last `silence_us`. Its sender is taking over a role.
-    Successor { silence_us: u64 },
-    /// One point, which a node reaches after `silence_us` and then `repeats` more times.
-    Burst {
-        point: u64,
-        silence_us: u64,
-        repeats: u64,
-    },
 }
 
 /// A call that has matched a [`CallTrigger`].

@@ -11,10 +11,8 @@ use tribunal_histories::NodeId;
 use super::allowed::AllowedFaults;
 use super::calls::{CallFilter, CallTrigger, Sites, SystemCall};
 use super::cases::{Case, Cases, Length, Role, Start};
-use super::chase::Chase;
 use super::fault_types::{Action, FaultType, Kind};
 use super::lengths::Lengths;
-use super::outage::{Outage, Postponement};
 use super::outage_limit::OutageLimit;
 use super::rounds::Round;
 use super::victim::QUICK_RESTART_US;
@@ -107,9 +105,6 @@ pub(super) struct CaseLane {
     last_end_us: u64,
     /// The operations that have succeeded since then.
     successes: u64,
-    /// The last fault, if it lasts until the other nodes have gone on.
-    outage: Option<Outage>,
-    chase: Chase,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -132,6 +127,9 @@ impl CaseLane {
                 .below(scale_us.min(run.allowed.end_us.saturating_sub(begin_us) / 2)),
         };
 
+        // Regression files of async services name seeds, whose runs depend on this draw.
+        log_uniform(&mut run.rng, scale_us / 16, scale_us / 2);
+
         Some(Self {
             cases,
             case,
@@ -142,8 +140,6 @@ impl CaseLane {
             earlier: None,
             last_end_us: begin_us,
             successes: 0,
-            outage: None,
-            chase: Chase::new(scale_us, &mut run.rng),
         })
     }
 
@@ -153,23 +149,6 @@ impl CaseLane {
 
     pub(super) fn note_success(&mut self, now_us: u64) {
         self.successes += u64::from(now_us >= self.last_end_us);
-    }
-
-    pub(super) fn note_update(&mut self, now_us: u64) {
-        if let Some(outage) = &mut self.outage {
-            outage.note_update(now_us);
-        }
-    }
-
-    /// Prolongs the last fault if it has shown nothing yet, and delays the case that waits for its end.
-    pub(super) fn prolong(&mut self, run: &mut Shared, now_us: u64) -> Option<Postponement> {
-        let postponement = self.outage.as_mut()?.prolong(now_us, &run.allowed)?;
-        if self.due_us + 1 >= self.last_end_us {
-            self.due_us += postponement.by_us;
-        }
-        self.last_end_us += postponement.by_us;
-        run.limit.prolong(now_us, self.last_end_us);
-        Some(postponement)
     }
 
     /// Draws the current trigger and all later cases anew.
@@ -253,7 +232,7 @@ impl CaseLane {
         let (filter, timeout_us) = self.filter(run, now_us);
         let lead_us = match start {
             _ if fault.stops_caller() => *run.rng.pick(&LEADS_US),
-            Start::Takeover | Start::CallSite => 0,
+            Start::CallSite => 0,
             _ => *run.rng.pick(&DELAYS_US),
         };
         self.armed = Some(Armed { filter, lead_us });
@@ -268,11 +247,7 @@ impl CaseLane {
         Some(CallTrigger {
             lane,
             filter,
-            spares: if start == Start::Takeover {
-                self.last
-            } else {
-                None
-            },
+            spares: None,
             only: run.only.or(self.aim).or(if role == Role::Returned {
                 self.returned()
             } else {
@@ -287,7 +262,7 @@ impl CaseLane {
     }
 
     /// Returns the calls that trigger the case, and how long to wait for one.
-    fn filter(&mut self, run: &mut Shared, now_us: u64) -> (CallFilter, u64) {
+    fn filter(&self, run: &mut Shared, now_us: u64) -> (CallFilter, u64) {
         let sites = self.sites(run);
         let (scale_us, rng) = (run.lengths.scale_us, &mut run.rng);
         let reaction = CallFilter::Nth {
@@ -307,12 +282,6 @@ impl CaseLane {
             }
             Start::Failover => return (reaction, self.last_end_us.saturating_sub(now_us)),
             Start::Recovery => return (reaction, scale_us / 2 + run.allowed.recovery_us),
-            Start::Takeover => {
-                return (
-                    self.chase.filter(sites, rng),
-                    log_uniform(rng, scale_us / 2, 2 * scale_us),
-                );
-            }
             Start::CallSite => CallFilter::Any {
                 sites: Sites::OTHER | Sites::IO,
                 mean_us: run.lengths.hold_every_us,
@@ -370,11 +339,7 @@ impl CaseLane {
             return Vec::new();
         };
 
-        let role = if self.case.start == Start::Takeover && !self.chase.note_hit(filter, call.point)
-        {
-            // The loss of a leader is the surest way to make the others react.
-            Role::Leader
-        } else if self.case.fault.stops_caller() {
+        let role = if self.case.fault.stops_caller() {
             Role::Caller
         } else {
             self.case.role
@@ -449,7 +414,6 @@ impl CaseLane {
             round.losses = &[DiskLoss::Torn];
         }
 
-        let mut awaits_failover = length == Length::Failover && fault.leaves_majority();
         let mut rounds = Vec::new();
         if can_cut
             && fault.kind == Kind::Crash
@@ -459,7 +423,6 @@ impl CaseLane {
             round.duration_us = QUICK_RESTART_US;
             rounds.push(cut);
             node = outside;
-            awaits_failover = true;
         }
         rounds.insert(0, round.plan(&fault));
         let duration_us = rounds.iter().flatten().map(|it| it.0).max().unwrap_or(0);
@@ -467,11 +430,10 @@ impl CaseLane {
         rounds.extend(round.clock_jump(&rounds[rounds.len() - 1]));
 
         let rounds = Vec::from_iter(rounds.into_iter().map(|it| delayed(it, begin_us)));
-        let Some(deadline_us) = run.limit.admit(&rounds, &run.allowed) else {
-            self.outage = None;
+        if !run.limit.admit(&rounds, &run.allowed) {
             self.advance(begin_us, 2 * AHEAD_US, run);
             return Vec::new();
-        };
+        }
 
         if let Some((_, first)) = rounds[0].first() {
             debug!(target: NEMESIS, at_us = begin_us, duration_us, ?start, ?role, ?length, "plan: {first}");
@@ -480,11 +442,6 @@ impl CaseLane {
             }
         }
 
-        self.outage = if awaits_failover && !start.needs_call() {
-            Outage::of(&rounds, begin_us, deadline_us, run.lengths.scale_us)
-        } else {
-            None
-        };
         self.earlier = self.last.replace(node);
         self.advance(begin_us, duration_us, run);
         rounds
@@ -517,7 +474,7 @@ impl CaseLane {
             Start::RareCall | Start::AnyCall => {
                 begin_us + log_uniform(&mut run.rng, rest_us / 8, rest_us)
             }
-            Start::Takeover | Start::CallSite => begin_us,
+            Start::CallSite => begin_us,
         };
     }
 }

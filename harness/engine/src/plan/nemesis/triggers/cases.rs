@@ -30,8 +30,6 @@ pub(super) enum Start {
     Failover,
     /// A rare call while the cluster recovers from it.
     Recovery,
-    /// A message with which another node takes over the role of its target.
-    Takeover,
     /// A call that the node has not made for a while.
     RareCall,
     /// Any message or change of a file, with the same chance for each name.
@@ -43,10 +41,7 @@ pub(super) enum Start {
 impl Start {
     /// Returns whether only a call can trigger the fault. The others have a time, or a deadline for their call.
     pub(super) fn needs_call(self) -> bool {
-        matches!(
-            self,
-            Self::Takeover | Self::RareCall | Self::AnyCall | Self::CallSite
-        )
+        matches!(self, Self::RareCall | Self::AnyCall | Self::CallSite)
     }
 }
 

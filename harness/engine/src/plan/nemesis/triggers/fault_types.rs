@@ -31,12 +31,6 @@ impl FaultType {
         }
     }
 
-    /// Returns whether it takes nodes away, and a majority can probably go on without them.
-    pub(super) fn leaves_majority(&self) -> bool {
-        matches!(self.kind, Kind::Partition | Kind::Pause | Kind::Crash)
-            && !matches!(self.shape(), Some(Shape::Several | Shape::All))
-    }
-
     /// Returns whether a thread that triggers this fault waits for it.
     pub(super) fn stops_caller(&self) -> bool {
         matches!(self.kind, Kind::Crash | Kind::Pause | Kind::DiskError)

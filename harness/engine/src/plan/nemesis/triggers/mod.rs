@@ -7,23 +7,24 @@
 //! |---|---|
 //! | `steps`, `victim` | choose the steps of a simulation that trigger faults, and build those faults |
 //! | `calls` | describes the system calls that trigger faults |
-//! | `allowed`, `timers`, `fault_types` | list the faults that a test allows |
+//! | `allowed`, `timers`, `fault_types`, `narrowing` | list the faults that a test allows |
 //! | `profiles` | has the probabilities of an audit's search |
 //! | `cases` | draws the kind, shape, target, length and trigger of a fault |
-//! | `case_lane`, `chase`, `lengths`, `rounds`, `outage`, `outage_limit` | turn that into a trigger and faults |
+//! | `case_lane`, `lengths`, `rounds`, `outage_limit` | turn that into a trigger and faults |
+//! | `rotation` | keeps a minority away, and moves it as the others make progress |
 //! | `overlap` | runs the lanes of a seed |
 
 mod allowed;
 mod calls;
 mod case_lane;
 mod cases;
-mod chase;
 mod fault_types;
 mod lengths;
-mod outage;
+mod narrowing;
 mod outage_limit;
 mod overlap;
 mod profiles;
+mod rotation;
 mod rounds;
 mod steps;
 #[cfg(test)]
@@ -36,6 +37,8 @@ use tribunal_histories::NodeId;
 pub use self::allowed::{AllowedFaults, Topology};
 pub use self::calls::{CallFilter, CallTrigger, Sites, SystemCall};
 pub(super) use self::overlap::OverlappingLanes;
+pub use self::rotation::{Ending, RotationRound};
+pub(crate) use self::rotation::{Request, Rotation};
 pub use self::steps::{StepClass, StepTriggers};
 pub use self::timers::Timers;
 

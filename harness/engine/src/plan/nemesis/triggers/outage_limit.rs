@@ -20,12 +20,11 @@ const GAP_DIVISOR: u64 = 16;
 pub(super) struct OutageLimit(BTreeMap<NodeId, Range<u64>>);
 
 impl OutageLimit {
-    /// Records some rounds, unless they would make an outage too long. Returns the time until which they may be prolonged.
-    pub(super) fn admit(&mut self, rounds: &[Plan], allowed: &AllowedFaults) -> Option<u64> {
+    /// Records some rounds, unless they would make an outage too long.
+    pub(super) fn admit(&mut self, rounds: &[Plan], allowed: &AllowedFaults) -> bool {
         let limit_us = allowed.longest_us;
-        let mut deadline_us = u64::MAX;
         if limit_us == u64::MAX {
-            return Some(deadline_us);
+            return true;
         }
 
         let mut outages = self.0.clone();
@@ -34,7 +33,7 @@ impl OutageLimit {
                 continue;
             };
 
-            let end_us = round.iter().map(|it| it.0).max()?;
+            let end_us = round.iter().map(|it| it.0).fold(0, u64::max);
             for node in victims(fault, allowed) {
                 let mut outage = *begin_us..end_us;
                 if let Some(last) = outages.get(&node)
@@ -42,23 +41,16 @@ impl OutageLimit {
                 {
                     outage = last.start.min(outage.start)..last.end.max(outage.end);
                     if outage.end - outage.start > limit_us {
-                        return None;
+                        return false;
                     }
                 }
-                deadline_us = deadline_us.min(outage.start.saturating_add(limit_us));
+
                 outages.insert(node, outage);
             }
         }
 
         self.0 = outages;
-        Some(deadline_us)
-    }
-
-    /// Records that the outages which are in progress may last until a later time.
-    pub(super) fn prolong(&mut self, now_us: u64, end_us: u64) {
-        for outage in self.0.values_mut().filter(|it| it.contains(&now_us)) {
-            outage.end = outage.end.max(end_us);
-        }
+        true
     }
 }
 

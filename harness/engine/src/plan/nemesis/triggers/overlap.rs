@@ -1,6 +1,6 @@
 //! Overlapping faults. They run in independent lanes, which the [profile](super::profiles) of a seed lists.
 //!
-//! For example, seed 4 has the profile `chains`, and may get a time scale of 400 ms and two lanes:
+//! For example, a seed has the profile `chains`, and may get a time scale of 400 ms and two lanes:
 //!
 //! | lane | faults |
 //! |---|---|
@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use tracing::debug;
 use tribunal_core::draw::Draw;
-use tribunal_histories::NodeId;
+use tribunal_histories::{Kind, NodeId};
 
 use super::allowed::{AllowedFamily, AllowedFaults, Topology};
 use super::calls::{CallTrigger, Sites, SystemCall};
@@ -21,12 +21,14 @@ use super::case_lane::{AHEAD_US, CaseLane, Shared};
 use super::cases::{Cases, Length, Mix};
 use super::fault_types::FaultType;
 use super::lengths::Lengths;
-use super::outage::Postponement;
 use super::outage_limit::OutageLimit;
-use super::profiles::{AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM};
+use super::profiles::{
+    AT_TIMES, FaultProfile, NARROW_PPM, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM,
+};
+use super::rotation::Rotation;
 use crate::plan::ablation::Technique;
 use crate::plan::choices::SeedChoices;
-use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::context::{NemesisContext, Outcome};
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
 use crate::plan::nemesis::fault::{Fault, PacketRates};
 use crate::plan::nemesis::members::Members;
@@ -41,6 +43,9 @@ pub(crate) struct OverlappingLanes {
     profile: &'static FaultProfile,
     run: Shared,
     lanes: Vec<CaseLane>,
+    pub(crate) rotation: Option<Rotation>,
+    /// True if the run leaves out families or nodes on purpose.
+    pub(crate) is_narrow: bool,
     /// The remaining rounds of a rolling upgrade.
     upgrades: Vec<Plan>,
     slow_network: Option<SlowNetwork>,
@@ -81,10 +86,14 @@ impl OverlappingLanes {
         let has_one_target =
             allowed.topology == Topology::Services && rng.chance(profile.one_service_ppm);
         let turn = allowed.turn(seed);
+        let has_few_families = narrow(&mut allowed, profile.name, seed, &mut rng);
+
         let mut lanes = Self {
             seed,
             profile,
             lanes: Vec::new(),
+            rotation: (profile.name == Technique::Rotation).then(Rotation::default),
+            is_narrow: has_one_target || has_few_families,
             upgrades: Vec::new(),
             slow_network: None,
             quarter_us: allowed.end_us.saturating_sub(allowed.begin_us) / 4,
@@ -139,7 +148,8 @@ impl OverlappingLanes {
                 self.add_lane(mixes, &types, now_us);
             }
         }
-        if allowed.needs_all || self.lanes.is_empty() || rng.chance(self.profile.operator_ppm) {
+        let needs_lane = self.rotation.is_none() && (allowed.needs_all || self.lanes.is_empty());
+        if needs_lane || rng.chance(self.profile.operator_ppm) {
             self.add_lane(&[OPERATIONS], &types, now_us);
         }
         if self.profile.ends_mixed {
@@ -209,34 +219,30 @@ impl OverlappingLanes {
         std::mem::take(&mut self.run.lengths.extensions)
     }
 
-    pub(crate) fn has_one_target(&self) -> bool {
-        self.run.only.is_some()
-    }
-
-    pub(crate) fn note_success(&mut self, now_us: u64, is_update: bool) {
-        self.served_us = Some(now_us);
-        for lane in &mut self.lanes {
-            lane.note_success(now_us);
-            if is_update {
-                lane.note_update(now_us);
+    pub(crate) fn note_outcome(&mut self, outcome: Outcome) {
+        if let Some(rotation) = &mut self.rotation {
+            rotation.note_outcome(outcome, self.run.lengths.scale_us);
+        }
+        if outcome.kind == Kind::Ok {
+            self.served_us = Some(outcome.ended_us);
+            for lane in &mut self.lanes {
+                lane.note_success(outcome.ended_us);
             }
         }
     }
 
-    /// Prolongs the outages of replicas whose clients have not got past them yet.
-    pub(crate) fn prolong(&mut self, now_us: u64) -> Vec<Postponement> {
-        if self.served_us.is_none() || self.run.allowed.topology != Topology::Replicas {
-            return Vec::new();
-        }
-        self.lanes
-            .iter_mut()
-            .filter_map(|it| it.prolong(&mut self.run, now_us))
-            .collect()
+    /// Moves the rotation on, and returns its next faults.
+    pub(crate) fn rotate(&mut self, context: &NemesisContext) -> Plan {
+        let rotation = self
+            .rotation
+            .as_mut()
+            .filter(|it| it.has_begun() || !self.is_held_back);
+        rotation.map_or_else(Plan::new, |it| it.poll(&mut self.run, context))
     }
 
-    /// Returns whether new faults wait, because the cluster has not served for a while. A chase depends on that state.
+    /// Returns whether new faults wait, because the cluster has not served for a while.
     fn awaits_service(&self, now_us: u64) -> bool {
-        if self.is_held_back && self.profile.name != Technique::Chase {
+        if self.is_held_back || self.rotation.as_ref().is_some_and(Rotation::has_stalled) {
             return true;
         }
         let Some((scale_us, served_us)) = self.run.allowed.time_scale_us.zip(self.served_us) else {
@@ -246,9 +252,9 @@ impl OverlappingLanes {
         self.profile.awaits_service && patience_us.contains(&now_us.saturating_sub(served_us))
     }
 
-    /// Continues under another seed. Half of the branches keep the lanes.
+    /// Continues under another seed. A rotation goes on, and so do the lanes of half of the other branches.
     pub(crate) fn branch(&mut self, seed: u64, now_us: u64) {
-        if !SeedChoices::of(seed).redraws_lanes {
+        if !SeedChoices::of(seed).redraws_lanes || self.rotation.is_some() {
             self.run.rng = Stream::OVERLAP_ROUNDS.of(seed);
             for (number, lane) in (0..).zip(&mut self.lanes) {
                 lane.branch(Stream::CASES.of(seed).fork(number), now_us);
@@ -303,9 +309,13 @@ impl OverlappingLanes {
             .plan(&fault);
         let round = delayed(round, context.time_us + 1);
 
-        self.run
+        if !self
+            .run
             .limit
-            .admit(std::slice::from_ref(&round), &self.run.allowed)?;
+            .admit(std::slice::from_ref(&round), &self.run.allowed)
+        {
+            return None;
+        }
         self.run.missing.pop();
         Some(round)
     }
@@ -340,17 +350,23 @@ impl OverlappingLanes {
         if !std::mem::replace(&mut self.has_begun, true) {
             debug!(target: NEMESIS, at_us = now_us, profile = ?self.profile.name, time_scale_us = self.run.lengths.scale_us, "overlapping faults");
         }
+
+        let mut triggers = Vec::from_iter(
+            self.rotation
+                .iter_mut()
+                .flat_map(|it| it.triggers.drain(..)),
+        );
         if self.awaits_service(now_us) {
             self.gives_up_us = self
                 .gives_up_us
                 .and(Some(now_us + self.run.lengths.scale_us));
-            return Vec::new();
+            return triggers;
         }
 
         let lanes = self.lanes.iter_mut().enumerate();
-        lanes
-            .filter_map(|(number, lane)| lane.trigger(number, &mut self.run, now_us))
-            .collect()
+        triggers
+            .extend(lanes.filter_map(|(number, lane)| lane.trigger(number, &mut self.run, now_us)));
+        triggers
     }
 
     /// Plans the rounds for a trigger that has fired at a node, with their times since the start.
@@ -360,7 +376,31 @@ impl OverlappingLanes {
             Some(lane) if context.time_us < self.run.allowed.end_us => {
                 lane.fire(call, &mut self.run, context)
             }
-            _ => Vec::new(),
+            Some(_) => Vec::new(),
+            None => Vec::from_iter(
+                self.rotation
+                    .as_mut()
+                    .map(|it| it.fire(call, &mut self.run, context)),
+            ),
         }
     }
+}
+
+/// Limits the families of a warm run, if its profile has only a few. Returns whether it did.
+fn narrow(allowed: &mut AllowedFaults, profile: Technique, seed: u64, rng: &mut Draw) -> bool {
+    let names = match profile {
+        Technique::Simple => allowed.single_family(seed).map(|it| vec![it]),
+        Technique::Rotation if allowed.time_scale_us.is_some() => {
+            let is_narrow = allowed.uses(Technique::Simple) && rng.chance(NARROW_PPM);
+            allowed.families_without_restarts(rng).filter(|_| is_narrow)
+        }
+        _ => return false,
+    };
+
+    // The other runs of the search have the families that this one lacks.
+    allowed.needs_all = false;
+    if let Some(names) = &names {
+        allowed.families.retain(|it| names.contains(&it.0.name));
+    }
+    names.is_some()
 }

@@ -1,7 +1,7 @@
 //! The profiles of runs with overlapping faults.
 //!
-//! For example, the seventh warm run of a replicated system has the profile `chase`. Its main lane draws from [`TAKEOVERS`],
-//! and it has a slow network with a chance of one in three. One fault can mask another, so most profiles are narrow.
+//! For example, a run has the profile `crashes`. Its main lane draws from [`QUICK_CRASHES`], and it ends with a crash of all
+//! nodes with a chance of one in three. One fault can mask another, so most profiles are narrow.
 //! (After swarm testing: Groce and others, ISSTA 2012.)
 
 use super::allowed::{AllowedFaults, Topology};
@@ -24,21 +24,25 @@ impl Topology {
                 &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE,
             ],
             Self::Replicas => &[
+                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &CRASHES, &ROTATION, &ROTATION,
+                &ROTATION, &MIXED, &ROTATION, &RACE, &ROTATION, &ROTATION, &MIXED, &TIMERS,
+            ],
+            Self::Tasks => &[
                 &CHAINS,
                 &RECOVERIES,
                 &CHAINS,
-                &RACE,
-                &MIXED,
                 &CHAINS,
-                &CHASE,
+                &CHAINS,
+                &CHAINS,
+                &CHAINS,
                 &RECOVERIES,
                 &CHAINS,
-                &CRASHES,
                 &CHAINS,
-                &RACE,
-                &MIXED,
                 &CHAINS,
-                &CHASE,
+                &CHAINS,
+                &CHAINS,
+                &CHAINS,
+                &CHAINS,
                 &TIMERS,
             ],
             Self::Services => &[
@@ -51,7 +55,14 @@ impl Topology {
 impl AllowedFaults {
     /// Returns the profile of a seed. They take turns, so that a short search has each.
     pub(crate) fn profile(&self, seed: u64) -> &'static FaultProfile {
-        let mut choices = [self.wanted_profile(seed), &MIXED, &CHAINS].into_iter();
+        let wanted = self.wanted_profile(seed);
+        let substitute = match (wanted.name, self.topology) {
+            (Technique::Rotation, _) => &CHAINS,
+            (_, Topology::Replicas) if !self.has_aimed => &ROTATION,
+            _ => &MIXED,
+        };
+
+        let mut choices = [wanted, substitute, &MIXED, &CHAINS].into_iter();
         choices.find(|it| self.allows(it)).unwrap_or(&CHAINS)
     }
 
@@ -62,13 +73,43 @@ impl AllowedFaults {
         }
 
         let profiles = self.topology.profiles();
+        let simple_runs = self.simple_runs().len();
+        if self.single_family(seed).is_some() {
+            return &SIMPLE;
+        } else if simple_runs > 0 {
+            let earlier = choices.position.div_ceil(2).min(simple_runs);
+            return profiles[(choices.position - earlier) % profiles.len()];
+        }
+
         choices
             .fault_profile
             .pick(profiles)
             .expect("every topology has profiles")
     }
 
+    fn simple_runs(&self) -> Vec<&'static str> {
+        let is_warm = self.time_scale_us.is_some();
+        if is_warm && self.topology == Topology::Replicas && self.uses(Technique::Simple) {
+            self.single_families()
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Returns the only family of a seed. Every second run of a search has one, until each has had its turn.
+    pub(super) fn single_family(&self, seed: u64) -> Option<&'static str> {
+        let position = SeedChoices::of(seed).position;
+        self.simple_runs()
+            .get(position / 2)
+            .copied()
+            .filter(|_| position.is_multiple_of(2))
+    }
+
     fn allows(&self, profile: &FaultProfile) -> bool {
+        if profile.name == Technique::Rotation {
+            return self.uses(profile.name) && self.can_rotate();
+        }
+
         let (mixes, _) = profile.lanes[0];
         let mut cases = Cases::new(mixes, self.fault_types(), self, Stream::CASES.of(0));
         self.uses(profile.name)
@@ -91,6 +132,8 @@ pub(crate) struct FaultProfile {
     pub(crate) name: Technique,
     /// The mixes of each lane, and the chance that a run has it. The profile needs the first.
     pub(super) lanes: &'static [(&'static [Mix], u32)],
+    /// The longest phase with faults of a warm run, in time scales.
+    pub(crate) length: u64,
     /// True if faults of any kind are added in the last quarter, to expose damage.
     pub(super) ends_mixed: bool,
     /// True if new faults wait while the cluster does not serve.
@@ -113,6 +156,8 @@ pub(super) const CLOCK_JUMP_PPM: u32 = 750_000;
 /// The shares of runs with only small clock jumps, and without a rolling upgrade.
 pub(super) const SMALL_JUMPS_PPM: u32 = 666_000;
 pub(super) const NO_UPGRADE_PPM: u32 = 333_000;
+/// The share of rotations with only one or two families, and no restart.
+pub(super) const NARROW_PPM: u32 = 300_000;
 
 /// Each outage is timed by the one before it.
 const CHAINS: FaultProfile = FaultProfile {
@@ -123,6 +168,7 @@ const CHAINS: FaultProfile = FaultProfile {
         (&[SLOW_WORK], 400_000),
         (&[LATE_MESSAGES], 200_000),
     ],
+    length: 13,
     ends_mixed: false,
     awaits_service: false,
     half_scale_ppm: 0,
@@ -137,7 +183,7 @@ const CHAINS: FaultProfile = FaultProfile {
 /// A node crashes while it catches up, and the cluster must then rely on it.
 const RECOVERIES: FaultProfile = FaultProfile {
     name: Technique::Recoveries,
-    lanes: &[(&[ROTATION, CRASH_IN_RECOVERY], ALWAYS)],
+    lanes: &[(&[HANDOVERS, CRASH_IN_RECOVERY], ALWAYS)],
     slow_network_ppm: 0,
     operator_ppm: 250_000,
     last_crash_ppm: 0,
@@ -172,13 +218,23 @@ const CRASHES: FaultProfile = FaultProfile {
     ..MIXED
 };
 
-/// Isolation follows a role from node to node.
-const CHASE: FaultProfile = FaultProfile {
-    name: Technique::Chase,
-    lanes: &[(&[TAKEOVERS], ALWAYS)],
-    ends_mixed: true,
-    awaits_service: false,
-    ..MIXED
+/// A minority is [always away](super::rotation). The lanes only hold threads and messages.
+const ROTATION: FaultProfile = FaultProfile {
+    name: Technique::Rotation,
+    lanes: &[(&[SLOW_WORK], 200_000), (&[LATE_MESSAGES], 200_000)],
+    length: 48,
+    operator_ppm: 0,
+    heavy_load_ppm: 0,
+    ..CHAINS
+};
+
+/// One family hits the leader a few times.
+const SIMPLE: FaultProfile = FaultProfile {
+    name: Technique::Simple,
+    lanes: &[(&[LEADER_OUTAGES], ALWAYS)],
+    length: 6,
+    slow_network_ppm: 0,
+    ..ROTATION
 };
 
 /// Threads are held and pre-empted, so that others overtake them.
@@ -187,7 +243,9 @@ const RACE: FaultProfile = FaultProfile {
     lanes: &[(&[HELD_THREADS], ALWAYS)],
     slow_network_ppm: 0,
     read_back_ppm: 400_000,
-    ..CHASE
+    ends_mixed: true,
+    awaits_service: false,
+    ..MIXED
 };
 
 /// A few outages last as long as the programs' long timers.
@@ -230,7 +288,7 @@ const OUTAGES: Mix = Mix {
     rest_percent: 200,
 };
 
-const ROTATION: Mix = Mix {
+const HANDOVERS: Mix = Mix {
     kinds: &[(Kind::Partition, 4), (Kind::Pause, 1), (Kind::Crash, 1)],
     excluded: &[Shape::Several, Shape::All, Shape::Halves, Shape::Partial],
     starts: &[(Start::Handover, 1)],
@@ -251,7 +309,7 @@ const CRASH_IN_RECOVERY: Mix = Mix {
     roles: &[(Role::Returned, 4), (Role::Caller, 1)],
     excluded: &[],
     bare_majority_ppm: ALWAYS,
-    ..ROTATION
+    ..HANDOVERS
 };
 
 const LONG_OUTAGES: Mix = Mix {
@@ -260,7 +318,7 @@ const LONG_OUTAGES: Mix = Mix {
     roles: &[(Role::Leader, 1), (Role::Follower, 1)],
     lengths: &[(Length::LongTimer, 1)],
     excluded: &[],
-    ..ROTATION
+    ..HANDOVERS
 };
 
 pub(super) const AT_TIMES: Mix = Mix {
@@ -339,19 +397,12 @@ const QUICK_CRASHES: Mix = Mix {
     ..AT_CALLS
 };
 
-/// An isolated node keeps its state and its clients, so it disagrees with the others for longest.
-const TAKEOVERS: Mix = Mix {
-    kinds: &[(Kind::Partition, 1)],
-    excluded: &[
-        Shape::Outgoing,
-        Shape::Incoming,
-        Shape::Halves,
-        Shape::Partial,
-    ],
-    starts: &[(Start::Takeover, 1)],
-    roles: &[(Role::Caller, 1)],
-    lengths: &[(Length::Failover, 2), (Length::Long, 1)],
-    ..AT_CALLS
+const LEADER_OUTAGES: Mix = Mix {
+    starts: &[(Start::Progress, 1)],
+    roles: &[(Role::Leader, 1)],
+    lengths: &[(Length::Failover, 1)],
+    excluded: &[Shape::Several],
+    ..AT_TIMES
 };
 
 const HELD_THREADS: Mix = Mix {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::{NodeId, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::*;
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::{
-    DiskLoss, Family, Fault, Nemesis, NemesisContext, NextFault, Selection, Shape,
+    DiskLoss, Family, Fault, Nemesis, NemesisContext, NextFault, Outcome, Selection, Shape,
 };
 use crate::run::fault_coverage::{FaultCoverage, longest_outage_us};
 
@@ -54,11 +54,29 @@ fn call(trigger: CallTrigger) -> SystemCall {
 
 /// Returns the faults of a seed, with their times.
 fn run(allowed: &AllowedFaults, seed: u64) -> Vec<(u64, Fault)> {
+    run_with(allowed, seed, |_| true)
+}
+
+/// Like [`run`], in a cluster whose nodes answer only if it `serves`.
+fn run_with(
+    allowed: &AllowedFaults,
+    seed: u64,
+    serves: impl Fn(&mut Nemesis) -> bool,
+) -> Vec<(u64, Fault)> {
     let mut nemesis = Nemesis::default().with_overlap(Some(allowed.clone()), seed);
     let mut context = context(allowed.nodes, 0);
     let mut faults = Vec::new();
     while context.time_us < 2 * allowed.end_us + allowed.timers.extension_us {
-        nemesis.note_success(context.time_us, true);
+        if serves(&mut nemesis) {
+            let node = NodeId::from_index((context.time_us / 10_000) as usize % allowed.nodes);
+            nemesis.note_outcome(Outcome {
+                began_us: context.time_us,
+                ended_us: context.time_us,
+                node: Some(node),
+                is_update: true,
+                kind: Kind::Ok,
+            });
+        }
         for trigger in nemesis.plan_ahead(&context) {
             nemesis.trigger(Trigger::Call(call(trigger)), &context);
         }
@@ -115,7 +133,7 @@ fn a_variant_for_one_node_is_tried_at_each_role() {
 
 #[test]
 fn the_first_runs_have_every_shape_of_partition() {
-    let tried = coverage(&allowed("partition", 5), 3).tried;
+    let tried = coverage(&allowed("partition", 5), 6).tried;
     let shapes = BTreeSet::from_iter(tried.iter().filter_map(|it| it.shape));
     assert_eq!(
         shapes,
@@ -172,6 +190,7 @@ fn consecutive_outages_of_a_node_count_as_one() {
 fn each_named_family_occurs_in_each_run() {
     let allowed = AllowedFaults {
         needs_all: true,
+        time_scale_us: None,
         ..allowed("kill,partition,pause,clock,packet", 3)
     };
     for seed in 0..32 {
@@ -236,6 +255,7 @@ fn a_crashed_node_restarts_in_a_bare_majority() {
     let count = |without| {
         let allowed = AllowedFaults {
             without,
+            topology: Topology::Tasks,
             ..allowed("kill,partition", 5)
         };
         let faults = Vec::from_iter(
@@ -258,18 +278,57 @@ fn a_crashed_node_restarts_in_a_bare_majority() {
 }
 
 #[test]
-fn a_chase_leaves_its_last_target_alone() {
-    let allowed = allowed("partition", 3);
-    let seed = seeds(&allowed, Technique::Chase).next().unwrap();
-    let mut lanes = OverlappingLanes::new(allowed, seed, 0);
-    let first = lanes.triggers(SECOND)[0];
-    assert_eq!(first.spares, None);
+fn a_rotation_moves_its_cut_without_healing() {
+    for nodes in [3, 5] {
+        let allowed = allowed("partition", nodes);
+        for seed in seeds(&allowed, Technique::Rotation) {
+            let mut faults = run(&allowed, seed);
+            assert_eq!(faults.pop().unwrap().1, Fault::Heal);
 
-    // The first fault hits the leader, whichever node has made the call.
-    lanes.fire(&call(first), &context(3, SECOND));
-    let second = lanes.triggers(SECOND + 50_000)[0];
-    assert_eq!(second.spares, Some(LEADER));
-    assert!(!matches!(second.filter, CallFilter::Any { .. }));
+            let away = Vec::from_iter(faults.iter().map(|it| it.1.absent(nodes, NodeSet::EMPTY)));
+            assert!(
+                away.len() > 20 && away.iter().all(|it| it.len() == nodes / 2),
+                "{faults:?}"
+            );
+            assert!(away.windows(2).all(|it| it[0] != it[1]), "{faults:?}");
+        }
+    }
+}
+
+#[test]
+fn a_cluster_that_needs_all_nodes_is_healed_unless_the_runtime_insists() {
+    let allowed = AllowedFaults {
+        end_us: 30 * SECOND,
+        ..allowed("partition:one", 3)
+    };
+    let seed = seeds(&allowed, Technique::Rotation).next().unwrap();
+    let heals = |must_serve: bool| {
+        let faults = run_with(&allowed, seed, |nemesis| {
+            nemesis.insist(|| must_serve);
+            nemesis.cut_off().is_empty()
+        });
+        faults.iter().filter(|it| it.1 == Fault::Heal).count()
+    };
+
+    assert!(heals(false) > 2);
+    assert_eq!(heals(true), 0);
+}
+
+#[test]
+fn a_search_begins_with_each_family_alone_and_keeps_runs_without_restarts() {
+    let allowed = allowed("partition,kill,pause,packet", 3);
+    let families =
+        |seed| Selection::for_faults(run(&allowed, seed).iter().map(|it| &it.1)).to_string();
+
+    let alone = Vec::from_iter(
+        seeds(&allowed, Technique::Simple)
+            .take_while(|it| *it < 8)
+            .map(families),
+    );
+    assert_eq!(alone, ["pause", "kill", "partition", "packet"]);
+
+    let rotations = seeds(&allowed, Technique::Rotation).map(families);
+    assert!((12..36).contains(&rotations.filter(|it| !it.contains("kill")).count()));
 }
 
 #[test]

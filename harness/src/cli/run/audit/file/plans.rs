@@ -424,6 +424,7 @@ impl Args {
                 limits: Default::default(),
                 search: SearchOptions {
                     shortens: self.time_limit.is_none(),
+                    adds_clients: self.load.clients.is_none(),
                     without: self.without.clone(),
                 },
                 without_evidence: self.without_evidence,

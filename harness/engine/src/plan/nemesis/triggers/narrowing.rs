@@ -1,0 +1,57 @@
+//! Limits a run to one or two families of faults, because one fault can mask another.
+//!
+//! For example, a paused leader corrupts its state in memory. In a run with all families, a restart soon repairs that. So a
+//! search has a short run with only `pause`, and some rotations with only `partition` and `pause`.
+
+use tribunal_core::draw::Draw;
+
+use super::allowed::AllowedFaults;
+use super::fault_types::Kind;
+
+/// The order in which families get a run of their own.
+const ORDER: [Kind; 6] = [
+    Kind::Pause,
+    Kind::Crash,
+    Kind::Operator,
+    Kind::DiskError,
+    Kind::Partition,
+    Kind::Noise,
+];
+
+impl AllowedFaults {
+    /// Lists the names of the families that have one of these kinds, in that order.
+    fn families_of(&self, kinds: &[Kind]) -> Vec<&'static str> {
+        let (types, mut names) = (self.fault_types(), Vec::new());
+        for fault in kinds
+            .iter()
+            .flat_map(|kind| types.iter().filter(|it| it.kind == *kind))
+        {
+            if !names.contains(&fault.family.name) {
+                names.push(fault.family.name);
+            }
+        }
+        names
+    }
+
+    /// Lists the families that get a run of their own.
+    pub(super) fn single_families(&self) -> Vec<&'static str> {
+        self.families_of(&ORDER)
+    }
+
+    /// Draws one family for the outages of a rotation, and at most one other. Neither restarts a node.
+    pub(super) fn families_without_restarts(&self, rng: &mut Draw) -> Option<Vec<&'static str>> {
+        let outage = ["partition", "pause"]
+            .into_iter()
+            .find(|it| self.can_hit_one(it))?;
+        let of_outage = self.families.iter().filter(|it| it.0.base_name() == outage);
+
+        let mut others = self.families_of(&[Kind::Operator]);
+        if others.is_empty() {
+            let restarting = self.families_of(&[Kind::Crash, Kind::DiskError]);
+            others = self.families_of(&[Kind::Pause, Kind::Noise]);
+            others.retain(|it| !restarting.contains(it));
+        }
+        let other = others.get(rng.index(others.len())).copied();
+        Some(of_outage.map(|it| it.0.name).chain(other).collect())
+    }
+}

@@ -1,0 +1,434 @@
+//! Rotation: a minority is always away, and another takes its place as soon as the majority has made a step. So no
+//! healthy leader gets the time to repair damage.
+//!
+//! | second | away | what happens |
+//! |---|---|---|
+//! | 1.00 | n1 | n1 still leads, and logs a burst of writes alone. The round ends at the third message of the election. |
+//! | 1.41 | n2 | n2 has just won. n1 and n3 elect again, and the round ends as they acknowledge a write. |
+//! | 1.93 | n3 | Each node is asked for that write. Another one succeeds, and is read back. |
+//!
+//! The controller plans faults, and [requests](Request) operations. A run that keeps its steady load ignores those.
+//!
+//! If a majority does not serve, the runtime may [insist](Rotation::insist) that it must. Otherwise the cluster is healed
+//! for one round, because it may need all its nodes.
+
+mod round;
+
+use tracing::debug;
+use tribunal_histories::{Kind, NodeId, NodeSet};
+
+pub use self::round::{Ending, RotationRound};
+use super::calls::{CallFilter, CallTrigger, Sites, SystemCall};
+use super::case_lane::{AHEAD_US, Shared};
+use super::victim::QUICK_RESTART_US;
+use crate::plan::nemesis::context::{NemesisContext, Outcome};
+use crate::plan::nemesis::family::{Plan, delayed};
+use crate::plan::nemesis::fault::Fault;
+use crate::util::log::NEMESIS;
+
+/// The number of rounds in a warm run.
+const ROUNDS: usize = 24;
+
+/// The lanes of the two triggers, after those of any profile.
+const MESSAGE_LANE: usize = 16;
+const DISK_LANE: usize = 17;
+
+/// The delay of faults and operations. They begin at a timer, so that a script can repeat them exactly.
+const DELAY_US: u64 = 100;
+
+/// The time in which a request reaches a paused node, even if its client has to start.
+const QUEUE_US: u64 = 10_000;
+
+/// The longest round in time scales, until the cluster has shown that it needs more.
+const ROUND_SCALES: u64 = 3;
+
+/// The time after which a majority has stalled, in time scales, and its lower limit.
+const STALL_SCALES: u64 = 8;
+const STALL_MIN_US: u64 = 4_000_000;
+
+/// The time after that within which the runtime polls again, even if it is idle.
+const INSIST_US: u64 = 400_000;
+
+/// The longest time between two attempts at a majority that has stalled.
+const PROBE_GAP_MAX_US: u64 = 10_000_000;
+
+/// The number of rounds without a successful update after which the next must have one.
+const IDLE_ROUNDS_MAX: usize = 4;
+
+/// A call of a disk is rare after this many time scales, and one in this many of those is hit.
+const RARE_SCALES: u64 = 2;
+const RARE_ODDS: u64 = 4;
+
+/// Operations that should begin together at one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Request {
+    pub(crate) at_us: u64,
+    pub(crate) node: NodeId,
+    /// The number of updates. 0 stands for a read of the key that was updated last.
+    pub(crate) updates: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    /// The next round is due.
+    #[default]
+    Done,
+    /// Waits for the ending of the round.
+    Step,
+    /// An update has succeeded, and is to be read back.
+    Acknowledged,
+    /// Waits for the answers of these nodes.
+    ReadBack(NodeSet),
+    Over,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Rotation {
+    /// The rounds so far with their times. The last is the current one.
+    rounds: Vec<(u64, RotationRound)>,
+    phase: Phase,
+    majority: NodeSet,
+    /// When the phase began, and when its requests are repeated.
+    since_us: u64,
+    probe_us: u64,
+    probes: usize,
+    /// The nodes of the majority that have not got the current update yet.
+    untried: NodeSet,
+    /// The size of a burst that waits until some node accepts updates.
+    burst: u64,
+    is_insisting: bool,
+    has_stalled: bool,
+
+    /// The nodes that have answered in this run, and whether any has refused an update.
+    answering: NodeSet,
+    has_refusals: bool,
+    /// The number of rounds at the last successful update.
+    served_round: usize,
+    /// The longest time that a majority has needed. Some servers reconnect slowly.
+    slowest_us: u64,
+
+    pub(crate) requests: Vec<Request>,
+    pub(super) triggers: Vec<CallTrigger>,
+}
+
+impl Rotation {
+    pub(crate) fn has_begun(&self) -> bool {
+        !self.rounds.is_empty()
+    }
+
+    pub(crate) fn is_over(&self) -> bool {
+        self.phase == Phase::Over
+    }
+
+    pub(crate) fn has_stalled(&self) -> bool {
+        self.has_stalled
+    }
+
+    /// Makes the round go on although its majority has stalled, or lets it end.
+    pub(crate) fn insist(&mut self, must_serve: impl FnOnce() -> bool) {
+        self.is_insisting = self.has_stalled && self.phase == Phase::Step && must_serve();
+    }
+
+    fn away(&self) -> NodeSet {
+        self.rounds.last().map_or(NodeSet::EMPTY, |it| it.1.away)
+    }
+
+    fn request(&mut self, at_us: u64, nodes: impl IntoIterator<Item = NodeId>, updates: u64) {
+        self.requests.extend(nodes.into_iter().map(|node| Request {
+            at_us,
+            node,
+            updates,
+        }));
+    }
+
+    /// Requests updates at the next node of the majority that has not got them.
+    fn update(&mut self, at_us: u64, count: u64) {
+        let node = self.untried.iter().cycle().nth(self.probes);
+        self.untried = self.untried.without(node.into_iter().collect());
+        self.request(at_us, node, count);
+    }
+
+    pub(super) fn note_outcome(&mut self, outcome: Outcome, scale_us: u64) {
+        let Outcome {
+            began_us,
+            ended_us,
+            node,
+            is_update,
+            kind,
+        } = outcome;
+        let (is_ok, is_current) = (kind == Kind::Ok, began_us >= self.since_us);
+        let is_refusal = kind == Kind::Fail && ended_us - began_us < scale_us / 2;
+        let answered = NodeSet::from_iter(node.filter(|_| is_ok || is_refusal));
+        self.answering = self.answering.or(answered);
+        if is_ok && is_update {
+            self.served_round = self.rounds.len();
+        }
+
+        let is_at_majority = node.is_none_or(|it| self.majority.contains(it));
+        match self.phase {
+            Phase::ReadBack(waiting) if is_current => {
+                self.phase = Phase::ReadBack(waiting.without(answered))
+            }
+            Phase::Step if is_update && is_refusal && is_at_majority => {
+                self.has_refusals = true;
+                self.update(ended_us + DELAY_US, 1);
+            }
+            Phase::Step if is_update && is_ok && self.burst > 1 && is_at_majority => {
+                let count = std::mem::take(&mut self.burst);
+                self.request(ended_us + DELAY_US, node, count);
+            }
+            Phase::Step if is_update && is_ok => match self.rounds.last().map(|it| it.1.ending) {
+                Some(Ending::Acknowledgement) => self.phase = Phase::Done,
+                Some(Ending::ReadBack) if is_current && is_at_majority => {
+                    self.slowest_us = self.slowest_us.max(ended_us - self.since_us);
+                    self.phase = Phase::Acknowledged;
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+
+    /// Moves on as far as possible. Returns the faults to inject, with their times since the start.
+    pub(super) fn poll(&mut self, run: &mut Shared, context: &NemesisContext) -> Plan {
+        let (now_us, scale_us) = (context.time_us, run.lengths.scale_us);
+        let (began_us, round) = match (self.phase, self.rounds.last()) {
+            (Phase::Over, _) => return Plan::new(),
+            (Phase::Acknowledged, _) => return self.read_back(scale_us, context),
+            (Phase::Done | Phase::ReadBack(NodeSet::EMPTY), _) | (_, None) => {
+                return self.next_round(now_us + DELAY_US, None, run, context);
+            }
+            (_, Some((began_us, round))) => (*began_us, round),
+        };
+
+        let must_serve = round.ending == Ending::ReadBack && !round.is_one_way();
+        let stall_us = (STALL_SCALES * scale_us).max(STALL_MIN_US) + 2 * run.allowed.recovery_us;
+        let limit_us = match round.ending {
+            _ if must_serve => stall_us,
+            Ending::Time(length_us) => length_us,
+            Ending::Messages(_) | Ending::NewMessages(_)
+                if self.served_round == self.rounds.len() =>
+            {
+                scale_us / 2
+            }
+            _ => self.slowest_us.clamp(ROUND_SCALES * scale_us, stall_us),
+        };
+        let is_healed = round.away.is_empty();
+        let is_too_long =
+            !is_healed && now_us + AHEAD_US >= began_us.saturating_add(run.allowed.longest_us);
+        let is_late = now_us >= self.since_us + limit_us;
+
+        // The runtime gets a moment in which it can insist.
+        self.has_stalled = is_late && must_serve;
+        let has_given_up = self.has_stalled
+            && now_us >= self.since_us + limit_us + INSIST_US
+            && !self.is_insisting;
+        if has_given_up && is_healed && self.served_round > 0
+            || now_us >= run.allowed.end_us && (has_given_up || !self.has_stalled)
+        {
+            return self.finish(now_us + DELAY_US);
+        }
+        if has_given_up && !is_healed || is_too_long && must_serve {
+            return self.begin(RotationRound::healed(), now_us + DELAY_US, scale_us);
+        }
+        if is_too_long || is_late && !must_serve {
+            return self.next_round(now_us + DELAY_US, None, run, context);
+        }
+
+        if now_us >= self.probe_us {
+            self.probe(now_us + DELAY_US, scale_us);
+        }
+        Plan::new()
+    }
+
+    /// Repeats the requests for which the round waits.
+    fn probe(&mut self, at_us: u64, scale_us: u64) {
+        let waited_us = at_us - self.since_us;
+        self.probe_us = at_us + (waited_us / 4).min(PROBE_GAP_MAX_US).max(scale_us / 3);
+        self.probes += 1;
+
+        if let Phase::ReadBack(waiting) = self.phase {
+            self.request(at_us, waiting.iter(), 0);
+        } else {
+            self.untried = self.majority;
+            self.update(at_us, 1);
+        }
+    }
+
+    /// Reads at all nodes. A paused node must find its read waiting as it resumes.
+    fn read_back(&mut self, scale_us: u64, context: &NemesisContext) -> Plan {
+        let mut at_us = context.time_us + DELAY_US;
+        self.request(at_us, self.away().iter(), 0);
+
+        let mut faults = Plan::new();
+        if self.away().iter().any(|it| context.paused.contains(&it)) {
+            faults.push((
+                at_us + QUEUE_US,
+                Fault::Resume {
+                    nodes: self.away().iter().collect(),
+                },
+            ));
+            at_us += 2 * QUEUE_US;
+        }
+
+        self.request(at_us, self.majority.iter(), 0);
+        (self.since_us, self.probe_us, self.has_stalled) = (at_us, at_us + scale_us, false);
+        self.phase = Phase::ReadBack(self.majority.and(self.answering));
+        faults
+    }
+
+    /// Ends the round at a call that has matched one of its triggers.
+    pub(super) fn fire(
+        &mut self,
+        call: &SystemCall,
+        run: &mut Shared,
+        context: &NemesisContext,
+    ) -> Plan {
+        let (Phase::Step, Some((_, round)), false) =
+            (self.phase, self.rounds.last(), self.has_stalled)
+        else {
+            return Plan::new();
+        };
+
+        match (call.lane, round.ending, round.aimed_crash) {
+            (MESSAGE_LANE, Ending::Messages(_) | Ending::NewMessages(_), _) => {
+                self.next_round(context.time_us, None, run, context)
+            }
+            (DISK_LANE, _, Some(loss)) => {
+                let (at_us, nodes) = (context.time_us + QUICK_RESTART_US, || [call.node].into());
+                let mut faults = vec![
+                    (
+                        at_us,
+                        Fault::Kill {
+                            nodes: nodes(),
+                            loss,
+                        },
+                    ),
+                    (at_us + QUICK_RESTART_US, Fault::Restart { nodes: nodes() }),
+                ];
+                faults.extend(self.next_round(
+                    at_us + QUICK_RESTART_US,
+                    Some(call.node),
+                    run,
+                    context,
+                ));
+                faults
+            }
+            _ => Plan::new(),
+        }
+    }
+
+    fn next_round(
+        &mut self,
+        at_us: u64,
+        damaged: Option<NodeId>,
+        run: &mut Shared,
+        context: &NemesisContext,
+    ) -> Plan {
+        let is_warm = run.allowed.time_scale_us.is_some();
+        self.has_stalled = false;
+        if is_warm && self.rounds.len() >= ROUNDS || at_us >= run.allowed.end_us {
+            return self.finish(at_us);
+        }
+
+        let mut round = if is_warm || self.has_begun() {
+            RotationRound::draw(self.away(), damaged, run, context)
+        } else {
+            RotationRound::healed()
+        };
+        if self.rounds.len() >= self.served_round + IDLE_ROUNDS_MAX {
+            round.ending = Ending::ReadBack;
+        }
+
+        self.majority = NodeSet::all(context.nodes).without(run.allowed.members.spares);
+        self.begin(round, at_us, run.lengths.scale_us)
+    }
+
+    /// Replaces the minority in one step, and requests the first operations of a round.
+    fn begin(&mut self, round: RotationRound, at_us: u64, scale_us: u64) -> Plan {
+        debug!(target: NEMESIS, at_us, away = %round.away, updates = round.updates, ending = ?round.ending, "round");
+        let mut faults = self.ends(at_us, !round.has_cut());
+        faults.extend(delayed(round.faults.clone(), at_us));
+
+        let members = self.majority.or(self.away());
+        self.majority = members.without(round.away);
+        (self.phase, self.has_stalled) = (Phase::Step, false);
+        (self.since_us, self.probe_us) = (at_us, at_us + scale_us / 2);
+        (self.untried, self.probes) = (self.majority, round.turn);
+        self.triggers = triggers_of(&round, scale_us);
+
+        // A node that refuses updates would waste a whole burst.
+        self.burst = if self.has_refusals { round.updates } else { 0 };
+        self.request(at_us + DELAY_US, members.iter(), 0);
+        self.update(
+            at_us + DELAY_US,
+            if self.has_refusals { 1 } else { round.updates },
+        );
+        if round.stranded > 0 {
+            self.request(at_us + DELAY_US, round.away.iter(), round.stranded);
+        }
+
+        self.rounds.push((at_us, round));
+        faults
+    }
+
+    /// Returns the events that bring the minority back. Its cut is left to the next one, unless it `heals`.
+    fn ends(&self, at_us: u64, heals: bool) -> Plan {
+        let faults = self.rounds.last().into_iter().flat_map(|it| &it.1.faults);
+        let is_outage = |fault: &Fault| match fault {
+            Fault::Partition(_) => heals,
+            Fault::Pause { nodes } | Fault::Kill { nodes, .. } => {
+                nodes.iter().copied().eq(self.away().iter())
+            }
+            _ => false,
+        };
+        faults
+            .filter(|it| is_outage(&it.1))
+            .filter_map(|it| Some((at_us, it.1.end()?)))
+            .collect()
+    }
+
+    fn finish(&mut self, at_us: u64) -> Plan {
+        self.phase = Phase::Over;
+        self.ends(at_us, true)
+    }
+}
+
+fn triggers_of(round: &RotationRound, scale_us: u64) -> Vec<CallTrigger> {
+    let trigger = |lane, filter, thread_us| CallTrigger {
+        lane,
+        filter,
+        spares: round.away.iter().next(),
+        only: None,
+        is_after: false,
+        thread_us,
+        connection_us: 0,
+    };
+    let message = |silence_us, ordinal| {
+        trigger(
+            MESSAGE_LANE,
+            CallFilter::Nth {
+                sites: Sites::PEER,
+                silence_us,
+                ordinal,
+            },
+            0,
+        )
+    };
+
+    let mut triggers = match round.ending {
+        Ending::Messages(count) => vec![message(0, count)],
+        Ending::NewMessages(count) => vec![message(scale_us / 4, count)],
+        _ => Vec::new(),
+    };
+    if round.aimed_crash.is_some() {
+        let filter = CallFilter::Rare {
+            sites: Sites::DISK,
+            silence_us: RARE_SCALES * scale_us,
+            odds: RARE_ODDS,
+        };
+        // The thread is held until its node has crashed.
+        triggers.push(trigger(DISK_LANE, filter, 3 * QUICK_RESTART_US));
+    }
+    triggers
+}
