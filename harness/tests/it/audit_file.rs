@@ -307,7 +307,7 @@ fn a_program_that_does_not_say_who_leads_is_told() {
 const MISTAKES: &str = "\
     timeout_ms = 1000 | timeout = 1 | | unknown field `timeout`, expected one of
     {listen} | {lisen} | | subject.toml, line 4: unknown placeholder {lisen}; did you mean {listen}?
-    {listen} | {all as x@HOST} | | subject.toml, line 4: unknown word `HOST` in {all as x@HOST}; use NODE
+    {listen} | {all as x@IP} | | subject.toml, line 4: unknown word `IP` in {all as x@IP}; use NODE
     | | --workload set | choose one of: register, kv (or add it to client.workloads in subject.toml)
     | | --real-time --jobs 2 | `--jobs 2` needs virtual time
     | | --nodes n0,n1 | the nodes of a server are named from n1

@@ -48,6 +48,7 @@ mod pages;
 mod passes;
 mod picture;
 mod plans;
+mod projects;
 mod protocol_events;
 mod regressions;
 mod replay;

@@ -1,17 +1,10 @@
 //! The syntax and names of placeholders, and suggestions for unknown names: `{lisen}` probably means `{listen}`, and
 //! `{ip}` means `{host}`.
 
-use strsim::damerau_levenshtein;
 use tribunal_engine::util::spelling;
 
 /// The placeholders, as they are listed in messages.
 pub(super) const NAMES: &str = "{node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}";
-
-/// The word for a node's address in a list. Lists consist of addresses unless they say `as`.
-pub(super) const ADDRESS: &str = "ADDRESS";
-
-/// The word for a node's name in a list.
-pub(super) const NODE: &str = "NODE";
 
 pub(super) const LITERAL_BRACES: &str = "write {{ and }} for literal braces";
 
@@ -31,14 +24,95 @@ pub(crate) fn replace_placeholders(
             rest = after;
             continue;
         }
-        let inside = rest.strip_prefix('{');
-        let Some((name, after)) = inside.and_then(|inside| inside.split_once('}')) else {
+        let Some((name, after)) = split_braced(rest) else {
             return Err(format!("unmatched brace in `{text}`; {LITERAL_BRACES}"));
         };
         filled.push_str(&value(name)?);
         rest = after;
     }
     Ok(filled + rest)
+}
+
+/// If a text begins with a brace, returns the parts before and after the brace that closes it.
+pub(super) fn split_braced(text: &str) -> Option<(&str, &str)> {
+    let inside = text.strip_prefix('{')?;
+    let mut depth = 1;
+    inside.split_once(|letter| {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        depth == 0
+    })
+}
+
+/// A part of a text that has braces of its own.
+pub(super) enum Piece<'a> {
+    Literal(&'a str),
+    Placeholder(&'a str),
+}
+
+/// Finds the placeholders in a text such as JSON. Other braces stay, as does `${name}`, and `{{name}}` stands for `{name}`.
+pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
+    let mut pieces = Vec::new();
+    let (mut done, mut next) = (0, 0);
+    while let Some(place) = text[next..].find('{').map(|it| next + it) {
+        next = place + 1;
+        let braced = split_braced(&text[place..]).filter(|_| !text[..place].ends_with('$'));
+        let Some((inside, after)) = braced else {
+            continue;
+        };
+
+        let piece = match split_braced(inside) {
+            Some((name, "")) if is_expression(name) => Piece::Literal(inside),
+            _ if is_expression(name_of(inside)) => Piece::Placeholder(inside),
+            _ => continue,
+        };
+        pieces.extend([Piece::Literal(&text[done..place]), piece]);
+        next = text.len() - after.len();
+        done = next;
+    }
+    pieces.push(Piece::Literal(&text[done..]));
+    pieces
+}
+
+/// The words that give a list its pattern and its separator, and the ending that makes it several arguments.
+pub(super) const AS: &str = " as ";
+pub(super) const SEPARATOR: &str = " sep ";
+pub(super) const SPREAD: &str = "...";
+
+/// Returns a placeholder without the form of its list.
+fn name_of(placeholder: &str) -> &str {
+    let ends = [AS, SEPARATOR, SPREAD].map(|word| placeholder.find(word));
+    let end = ends.into_iter().flatten().min();
+    end.map_or(placeholder, |end| placeholder[..end].trim_end())
+}
+
+/// Returns whether a text looks like the name of a placeholder, or like a sum with one.
+fn is_expression(text: &str) -> bool {
+    let is_term = |term: &str| {
+        term.starts_with(|it| matches!(it, 'a'..='z' | '0'..='9' | '_'))
+            && term
+                .chars()
+                .all(|it| it.is_ascii_alphanumeric() || "._".contains(it))
+    };
+    text == text.trim()
+        && text.contains(char::is_alphabetic)
+        && text.split(['+', '-', '*']).map(str::trim).all(is_term)
+}
+
+/// An operation on two numbers, which returns `None` if it overflows.
+type Operator = fn(i128, i128) -> Option<i128>;
+
+/// Splits `9001+index*10` at the operator that is applied last. The hyphen in `port.broker-2` is none.
+pub(super) fn split_sum(text: &str) -> Option<(&str, Operator, &str)> {
+    let operators: [(char, Operator); 3] = [
+        ('+', i128::checked_add),
+        ('-', i128::checked_sub),
+        ('*', i128::checked_mul),
+    ];
+    operators.into_iter().find_map(|(sign, operator)| {
+        let (left, right) = text.rsplit_once(sign)?;
+        let is_hyphen = sign == '-' && left.contains('.') && !left.ends_with(' ');
+        (!is_hyphen).then_some((left.trim(), operator, right.trim()))
+    })
 }
 
 pub(super) fn is_node_name(name: &str) -> bool {
@@ -75,9 +149,6 @@ const OTHERS: &[(&str, &[&str])] = &[
     ("peers", &["others", "seeds"]),
 ];
 
-/// Words that people may write for a part of an address in the pattern of a list.
-const PARTS: [&str; 6] = ["HOST", "HOSTNAME", "IP", "NAME", "PORT", "SERVER"];
-
 /// Returns whether no parameter may have this name, because it is the name of a placeholder. `{hosts}` is an exception,
 /// because files have had parameters with that name.
 pub(crate) fn is_taken(name: &str) -> bool {
@@ -96,26 +167,6 @@ pub(super) fn meant<'a>(
     exact.or_else(|| spelling::near(&name, known))
 }
 
-/// Explains what is wrong with the pattern of a list, as in `{all as rabbit@HOST}`. Returns `None` if nothing is.
-pub(super) fn check_list_pattern(name: &str, pattern: &str) -> Option<String> {
-    let is_ours = |word: &&str| [ADDRESS, NODE].contains(word);
-    let is_meant = |word: &&str| {
-        let is_near = |ours| word.len() > 3 && damerau_levenshtein(word, ours) <= 2;
-        !is_ours(word) && (PARTS.contains(word) || is_near(ADDRESS) || is_near(NODE))
-    };
-    let words = || pattern.split(|letter: char| !letter.is_ascii_alphanumeric());
-    let what = match words().find(is_meant) {
-        Some(word) => format!("unknown word `{word}` in {{{name} as {pattern}}}"),
-        None if !words().any(|word| is_ours(&word)) => {
-            format!("{{{name} as {pattern}}} is the same for every node")
-        }
-        None => return None,
-    };
-    Some(format!(
-        "{what}; use NODE for a node's name and ADDRESS for its host and port (only its host in {{hosts as ADDRESS}})"
-    ))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,28 +183,6 @@ mod tests {
             ("password", None),
         ] {
             assert_eq!(meant(name, known.into_iter()), ours, "{name}");
-        }
-    }
-
-    #[test]
-    fn list_patterns_need_known_words() {
-        let good = [
-            "ADDRESS",
-            "NODE=http://ADDRESS",
-            "SASL_PLAINTEXT://ADDRESS",
-            "NODE",
-        ];
-        for pattern in good {
-            assert_eq!(check_list_pattern("all", pattern), None, "{pattern}");
-        }
-        for (pattern, part) in [
-            ("rabbit@HOST", "unknown word `HOST`"),
-            ("NODE=http://HOST:PORT", "unknown word `HOST`"),
-            ("http://ADRESS", "unknown word `ADRESS`"),
-            ("node=http://address", "is the same for every node"),
-        ] {
-            let error = check_list_pattern("all", pattern).unwrap();
-            assert!(error.contains(part), "{error}");
         }
     }
 }

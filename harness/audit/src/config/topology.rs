@@ -71,6 +71,12 @@ impl Addresses {
         }
     }
 
+    /// Gives the port of a node at this position a number at which others reach it directly.
+    pub(crate) fn fix_port(&mut self, node: NodeId, position: usize, number: u16) {
+        self.listen[node.index()][position] = number;
+        self.proxy_ports[node.index()][position] = number;
+    }
+
     /// Returns every port of a node, each with the port to connect to instead, which may be that of a proxy.
     pub(crate) fn routes(&self, node: NodeId) -> BTreeMap<u16, u16> {
         let opened = self.opened.get(&node).into_iter().flatten();

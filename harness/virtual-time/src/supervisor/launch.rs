@@ -315,7 +315,14 @@ impl Supervisor {
             );
         }
         let files = std::mem::take(&mut self.files).into_iter();
-        self.files = files.map(|path| self.containers.origin(path)).collect();
+        // A link in the world's folder may lead to a file that outlives the world.
+        let followed = |path: PathBuf| {
+            let target = path.starts_with(FOLDER).then(|| path.canonicalize().ok());
+            target.flatten().unwrap_or(path)
+        };
+        self.files = files
+            .map(|path| followed(self.containers.origin(path)))
+            .collect();
         // A report is JSON, which has no other paths.
         self.files.retain(|path| path.to_str().is_some());
         Some(Outcome {

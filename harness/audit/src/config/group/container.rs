@@ -257,7 +257,8 @@ impl ContainerSpec {
 impl Group {
     /// Completes a group with the defaults of its image.
     pub(crate) fn adopt(&mut self, Image { root, config }: Image) -> Result<(), String> {
-        let (place, is_told_port) = (self.place, self.mentions("{listen"));
+        let place = self.place;
+        let is_told_port = self.mentions("{listen") || !self.stated_ports.is_empty();
         let Some(container) = &mut self.container else {
             return Ok(());
         };

@@ -12,6 +12,7 @@ use super::{
 use crate::config::error::{CommandLine, ConfigError, Text, ensure, named, wrong};
 use crate::config::image::HealthCheckConfig;
 use crate::config::placeholders::is_node_name;
+use crate::config::tables::node::Ports;
 use crate::config::tables::schedule::names;
 use crate::config::tables::{
     HealthTable, NodeTable, Tables, check_command, check_timeout, is_word,
@@ -106,6 +107,7 @@ impl Tables {
             "{port.client",
             "{all}",
             "{all ",
+            "{all...",
             "{all.client",
         ];
         let by_name = ["port", "all"]
@@ -138,6 +140,7 @@ impl Tables {
             |name: &Text| Dependency::new(name.get_ref(), Condition::Healthy, name.span().start);
         group.after = table.after.iter().map(after).collect();
         group.container = table.container(group.place, here)?;
+        group.files = table.node_files(here, self.hosts.is_none())?;
 
         if group.container.is_none() && !self.is_attached() {
             let none = Spanned::new(group.place..group.place, Vec::new());
@@ -151,6 +154,11 @@ impl Tables {
             }
             group.ports.extend(all.iter().position(|it| it == name));
         }
+        group.stated_ports = match &table.ports {
+            Some(Ports::Numbers(numbers)) => vec![numbers.clone()],
+            Some(Ports::Table(entries)) => entries.iter().map(|it| it.1.clone()).collect(),
+            Some(Ports::Names(_)) | None => Vec::new(),
+        };
         group.health = health(
             table.health.as_ref().unwrap_or(&self.health),
             &group,
@@ -244,8 +252,10 @@ impl Health {
 
 impl NodeTable {
     fn port_names(&self) -> Result<Vec<String>, ConfigError> {
-        let Some(ports) = &self.ports else {
-            return Ok(vec!["client".to_owned()]);
+        let ports: Vec<&Text> = match &self.ports {
+            Some(Ports::Names(names)) => names.iter().collect(),
+            Some(Ports::Table(entries)) => entries.iter().map(|it| &it.0).collect(),
+            Some(Ports::Numbers(_)) | None => return Ok(vec!["client".to_owned()]),
         };
         let mut names: Vec<String> = Vec::new();
         for port in ports {
@@ -264,11 +274,12 @@ impl NodeTable {
 
     fn container(&self, place: usize, here: &Path) -> Result<Option<ContainerSpec>, ConfigError> {
         let Some(image) = &self.image else {
-            if self.entrypoint.is_some()
-                || self.user.is_some()
-                || self.working_dir.is_some()
-                || !self.volumes.is_empty()
-            {
+            if self.working_dir.is_some() {
+                let why = "`working_dir` needs an `image`. Each node runs in its own folder; \
+                           list what it needs from the project there, as in `links = [\"src\", \"config.json\"]`";
+                return Err((place, why.to_owned()));
+            }
+            if self.entrypoint.is_some() || self.user.is_some() || !self.volumes.is_empty() {
                 return Err((
                     place,
                     "`entrypoint`, `user`, `working_dir` and `volumes` need an `image`".to_owned(),

@@ -1,6 +1,7 @@
 //! Groups of nodes. `[node]`, each `[group.NAME]` and each service of a Compose file is one.
 
 pub(crate) mod container;
+pub(crate) mod files;
 mod from_tables;
 mod signals;
 mod upgrade;
@@ -14,9 +15,11 @@ use rustix::process::Signal;
 use tribunal_histories::NodeId;
 
 use self::container::ContainerSpec;
+use self::files::NodeFile;
 pub(crate) use self::signals::signal_named;
 use super::error::Text;
 use super::image::HealthCheckConfig;
+use super::tables::node::PortNumbers;
 
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,8 +39,11 @@ pub(crate) struct Group {
     pub(crate) first: Vec<Text>,
     pub(crate) others: Vec<Text>,
     pub(crate) environment: BTreeMap<String, Text>,
+    pub(crate) files: Vec<NodeFile>,
     /// The positions of its ports among those of all groups.
     pub(crate) ports: Vec<usize>,
+    /// The numbers of each of those ports. Empty unless the file states them.
+    pub(crate) stated_ports: Vec<PortNumbers>,
     /// The port on which it listens, if it is not told one.
     pub(crate) fixed_port: Option<u16>,
 
@@ -248,7 +254,7 @@ impl Group {
         self.command.iter().flatten().chain(more)
     }
 
-    /// Returns every text that may have placeholders.
+    /// Returns every text that may have placeholders, apart from its files.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &Text> {
         let health = match &self.health.probe {
             Probe::Command(words) => &**words,
@@ -272,8 +278,10 @@ impl Group {
 
     /// Returns whether some text has a placeholder that begins like this: `{listen`.
     pub(crate) fn mentions(&self, part: &str) -> bool {
+        let mut templates = self.files.iter().flat_map(|it| &it.template);
         self.texts()
             .any(|text| text.get_ref().replace("{{", "").contains(part))
+            || templates.any(|text| text.contains(part))
     }
 
     /// Returns whether a node that exits with code 0 has done its work. Otherwise, it has failed.

@@ -8,50 +8,58 @@ use crate::config::error::Text;
 use crate::config::group::{Group, Probe};
 use crate::config::network_kind::NetworkKind;
 
+/// Advice for a node that looks up its own address in a list.
+pub(crate) const OWN_ENTRY: &str = "In real time, proxies have the ports in {all}. If a node listens at its own entry \
+                                    of that list, use `--virtual-time` or `--network namespaces`.";
+
 impl Settings {
     /// Returns advice for a node that has not started, if its command has one of the usual mistakes.
-    pub(crate) fn start_hint(&self, node: &Group) -> Option<String> {
+    pub(crate) fn start_hint(
+        &self,
+        node: &Group,
+        network: NetworkKind,
+        has_proxies: bool,
+    ) -> Option<String> {
         if node.container.is_some() {
             return None;
         }
-        let mut texts: Vec<&Text> = node.command.iter().flatten().collect();
-        texts.extend(node.first.iter().chain(&node.others));
-        if let Some(hint) = texts.iter().find_map(|word| self.path_hint(word.get_ref())) {
+        let words = node
+            .command
+            .as_ref()?
+            .iter()
+            .chain(&node.first)
+            .chain(&node.others);
+        let is_provided = |word: &&Text| {
+            node.files
+                .iter()
+                .any(|it| word.get_ref().contains(it.name.get_ref()))
+        };
+        if let Some(hint) = words
+            .filter(|it| !is_provided(it))
+            .find_map(|word| self.path_hint(word.get_ref()))
+        {
             return Some(hint);
         }
 
-        texts.extend(node.environment.values());
-        let has = |part| texts.iter().any(|text| text.get_ref().contains(part));
-        // Without a proxy, a node may look up its address in the list of members.
-        let has_own_address = self.network == NetworkKind::Namespaces && has("{all");
-
-        let hint = if texts.is_empty()
-            || node.ports.is_empty()
-            || matches!(node.health.probe, Probe::None)
-        {
+        let has = |part| node.mentions(part);
+        let may_bind_proxy = has_proxies && node.stated_ports.is_empty() && !has("{listen");
+        let hint = if node.ports.is_empty() || matches!(node.health.probe, Probe::None) {
             return None;
-        } else if has("{port}") && !has("{listen") {
-            "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}."
-        } else if !has("{listen") && !has("{port") && !has_own_address {
-            "node.command has no {listen}. Tribunal chooses the port of each node, and the server must listen on {listen}."
-        } else if self.network == NetworkKind::Namespaces && (has("127.0.0.1") || has("localhost"))
-        {
+        } else if may_bind_proxy && has("{port}") {
+            "node.command has {port}, where others reach the node, but not {listen}. In real time, a proxy has that port. \
+             Listen on {listen}, or use `--virtual-time` or `--network namespaces`."
+        } else if may_bind_proxy && (has("{all") || has("{members")) {
+            OWN_ENTRY
+        } else if network == NetworkKind::Namespaces && (has("127.0.0.1") || has("localhost")) {
             "In network namespaces, each node has its own address. The server must listen on {host}, not on 127.0.0.1."
+        } else if !node.others.is_empty() && !node.in_order {
+            "If the other nodes can join only once the first is up, add `in_order = true`."
+        } else if self.has_fixed_ports() && node.stated_ports.is_empty() && has("{peers") {
+            "{peers} is right only once all nodes have opened their ports. State them, as in `ports = [9001, 9002, 9003]`."
         } else {
             return None;
         };
         Some(hint.to_owned())
-    }
-
-    /// Returns advice for a node whose health check has timed out.
-    pub(crate) fn health_hint(&self, node: &Group) -> String {
-        let key = if node.is_service {
-            "start_period in its healthcheck"
-        } else {
-            "timeout_ms in [health]"
-        };
-        self.start_hint(node)
-            .unwrap_or_else(|| format!("If it needs longer, raise {key}."))
     }
 
     /// Returns advice if a word of a command, such as `server.py` or `--config=node.conf`, names a file beside the
@@ -103,16 +111,14 @@ mod tests {
                 "Write `{here}/server.py`",
             ),
             ("['run', '{port}']", "has {port}"),
-            ("['run', '{node}', '{all}']", "raise timeout_ms"),
-            ("['run', '8080']", "has no {listen}"),
+            ("['run', '{node}', '{all}']", "its own entry"),
+            ("['run', '8080']", "none"),
             ("['run', '127.0.0.1:{listen}']", "must listen on {host}"),
-            (
-                "['run', '{here}/server.py', '{listen}']",
-                "raise timeout_ms",
-            ),
+            ("['run', '{here}/server.py', '{listen}']", "none"),
         ] {
             let settings = parse(command).unwrap();
-            let given = settings.health_hint(&settings.groups[0]);
+            let given = settings.start_hint(&settings.groups[0], settings.network, true);
+            let given = given.as_deref().unwrap_or("none");
             assert!(given.contains(hint), "{command}: {given}");
         }
         for command in ["'run {listen}'", "['run {listen}']"] {

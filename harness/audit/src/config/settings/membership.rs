@@ -163,7 +163,7 @@ fn check_placeholders(table: &MembershipTable, vars: TemplateVars<'_>) -> Result
 
     for word in table.join.iter().flatten() {
         with(None, None)
-            .fill(word.get_ref())
+            .fill_word(word.get_ref())
             .map_err(|why| wrong(word, why))?;
     }
     if let Some(name) = &list.name {

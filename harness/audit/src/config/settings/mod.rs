@@ -1,10 +1,12 @@
 //! The settings of a subject file, after they were read and checked.
 
 mod database;
-mod hints;
+pub(crate) mod hints;
 pub(crate) mod layout;
+mod lists;
 mod membership;
 mod names;
+pub(crate) mod nodes;
 mod schedule;
 mod test_templates;
 pub(crate) mod variables;
@@ -235,7 +237,7 @@ impl Settings {
             members: Default::default(),
         };
         let fill = |owner, text: &Text| {
-            let filled = TemplateVars { owner, ..vars }.fill(text.get_ref());
+            let filled = TemplateVars { owner, ..vars }.fill_word(text.get_ref());
             filled
                 .map(drop)
                 .map_err(|why| self.located(wrong(text, why)))
@@ -245,6 +247,8 @@ impl Settings {
             group
                 .texts()
                 .try_for_each(|text| fill(first(group), text))?;
+            vars.check_group(group)
+                .map_err(|error| self.located(error))?;
         }
         for (owner, text) in self.tables.templates() {
             match owner {

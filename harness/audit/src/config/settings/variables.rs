@@ -6,12 +6,13 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::Settings;
+use super::lists::{ADDRESS, HOST, ListForm, NEXT_ARGUMENT, NODE, PORT};
 use crate::config::database::statements::is_of_statement;
-use crate::config::error::ConfigError;
+use crate::config::error::{ConfigError, Text};
 use crate::config::group::container::DATA;
 use crate::config::placeholders::{
-    ADDRESS, LITERAL_BRACES, NAMES, NODE, check_list_pattern, is_node_name, is_of_operation,
-    is_taken, meant, replace_placeholders,
+    LITERAL_BRACES, NAMES, Piece, SPREAD, is_node_name, is_of_operation, is_taken, meant, pieces,
+    replace_placeholders, split_braced, split_sum,
 };
 use crate::config::tables::client::{REDIRECTS, templates};
 use crate::config::topology::{Addresses, ProcessOwner};
@@ -48,13 +49,73 @@ impl TemplateVars<'_> {
         replace_placeholders(text, &mut |name| self.value(name))
     }
 
-    /// Returns the value of a placeholder, which is given without its braces.
-    pub(crate) fn value(&self, name: &str) -> Result<String, String> {
-        let (name, pattern) = name.split_once(" as ").unwrap_or((name, ADDRESS));
-        if let Some(error) = check_list_pattern(name, pattern) {
-            return Err(error);
-        }
+    /// Fills in the text of a configuration file, whose own braces need no escaping.
+    pub(crate) fn fill_file(&self, text: &str) -> Result<String, String> {
+        let filled = pieces(text).into_iter().map(|piece| match piece {
+            Piece::Literal(text) => Ok(text.to_owned()),
+            Piece::Placeholder(name) => self.value(name),
+        });
+        filled.collect()
+    }
 
+    /// Fills in a word of a command. A list that ends in `...` becomes any number of arguments.
+    pub(crate) fn fill_word(&self, word: &str) -> Result<Vec<String>, String> {
+        match split_braced(word) {
+            Some((placeholder, "")) if placeholder.ends_with(SPREAD) => {
+                let (name, form) = ListForm::parse(placeholder)?;
+                let list = self.lookup(name, &form)?;
+                let arguments = list.split(NEXT_ARGUMENT).filter(|it| !it.is_empty());
+                Ok(arguments.map(str::to_owned).collect())
+            }
+            _ => Ok(vec![self.fill(word)?]),
+        }
+    }
+
+    /// Fills in a program and its arguments.
+    pub(crate) fn fill_command<'t>(
+        &self,
+        words: impl IntoIterator<Item = &'t Text>,
+    ) -> Result<Vec<String>, String> {
+        let mut command = Vec::new();
+        for word in words {
+            if command.is_empty() {
+                command.push(self.fill(word.get_ref())?);
+            } else {
+                command.extend(self.fill_word(word.get_ref())?);
+            }
+        }
+        Ok(command)
+    }
+
+    /// Returns the value of a placeholder, which is given without its braces.
+    pub(crate) fn value(&self, placeholder: &str) -> Result<String, String> {
+        let (name, form) = ListForm::parse(placeholder)?;
+        if form.is_spread() {
+            return Err(format!(
+                "{{{placeholder}}} must be a whole argument of a command; elsewhere, replace `...` by a separator such as `sep ' '`"
+            ));
+        }
+        let Some((left, operator, right)) = split_sum(name) else {
+            return self.lookup(name, &form);
+        };
+
+        let number = |term: &str| {
+            term.parse().or_else(|_| {
+                let value = self.value(term)?;
+                value.parse().map_err(|_| {
+                    format!(
+                        "cannot compute {{{name}}}: {{{term}}} is `{value}`, which is not a number"
+                    )
+                })
+            })
+        };
+        let result = operator(number(left)?, number(right)?);
+        result
+            .map(|it| it.to_string())
+            .ok_or_else(|| format!("{{{name}}} is too large"))
+    }
+
+    fn lookup(&self, name: &str, form: &ListForm<'_>) -> Result<String, String> {
         let parts: Vec<_> = name.split('.').collect();
         let (first, parts) = (parts[0], &parts[1..]);
         let Addresses {
@@ -103,20 +164,20 @@ impl TemplateVars<'_> {
             ("port", port @ ([] | [_]), Some(own)) => {
                 self.port(name, port, own, proxy_ports)?.to_string()
             }
-            ("hosts", [], _) => self.list(name, pattern, None, &nodes)?,
+            ("hosts", [], _) => self.list(name, form, None, &nodes)?,
             ("hosts", [group], _) if is_name(group) => {
-                self.list(name, pattern, None, &self.named(name, group)?)?
+                self.list(name, form, None, &self.named(name, group)?)?
             }
             ("all", [group, port @ ..], _) if is_name(group) && port.len() < 2 => {
-                self.list(name, pattern, Some(port), &self.named(name, group)?)?
+                self.list(name, form, Some(port), &self.named(name, group)?)?
             }
-            ("all", port @ ([] | [_]), _) => self.list(name, pattern, Some(port), &nodes)?,
+            ("all", port @ ([] | [_]), _) => self.list(name, form, Some(port), &nodes)?,
             ("peers", port @ ([] | [_]), Some(own)) => {
                 self.port(name, port, own, proxy_ports)?;
                 let others: Vec<_> = nodes.into_iter().filter(|node| *node != own).collect();
-                self.list(name, pattern, Some(port), &others)?
+                self.list(name, form, Some(port), &others)?
             }
-            _ => self.member_value(name, pattern, first, parts)?,
+            _ => self.member_value(name, form, first, parts)?,
         })
     }
 
@@ -124,7 +185,7 @@ impl TemplateVars<'_> {
     fn member_value(
         &self,
         name: &str,
-        pattern: &str,
+        form: &ListForm<'_>,
         first: &str,
         parts: &[&str],
     ) -> Result<String, String> {
@@ -139,7 +200,7 @@ impl TemplateVars<'_> {
         match (first, parts, member) {
             ("members", [] | [_], _) if !pool.is_empty() => {
                 let current = current.unwrap_or_else(|| self.settings.first_members());
-                self.list(name, pattern, Some(parts), &Vec::from_iter(current.iter()))
+                self.list(name, form, Some(parts), &Vec::from_iter(current.iter()))
             }
             (MEMBER, [], Some(member)) => Ok(member.to_string()),
             (MEMBER, ["index"], Some(member)) => Ok(index(member).to_string()),
@@ -340,21 +401,31 @@ impl TemplateVars<'_> {
     fn list(
         &self,
         whole: &str,
-        pattern: &str,
+        form: &ListForm<'_>,
         port: Option<&[&str]>,
         nodes: &[NodeId],
     ) -> Result<String, String> {
-        let mut items = Vec::new();
-        for node in nodes {
-            let mut address = self.addresses.hosts[node.index()].to_string();
-            if let Some(port) = port {
-                let number = self.port(whole, port, *node, &self.addresses.proxy_ports)?;
-                address += &format!(":{number}");
-            }
-            let named = pattern.replace(NODE, &node.to_string());
-            items.push(named.replace(ADDRESS, &address));
-        }
-        Ok(items.join(","))
+        let item = |&node: &NodeId| {
+            let host = self.addresses.hosts[node.index()];
+            let number = || {
+                self.port(
+                    whole,
+                    port.unwrap_or_default(),
+                    node,
+                    &self.addresses.proxy_ports,
+                )
+            };
+            let owner = Some(ProcessOwner::Node(node));
+            form.item(|word| match word {
+                NODE => Ok(node.to_string()),
+                ADDRESS if port.is_some() => Ok(format!("{host}:{}", number()?)),
+                ADDRESS | HOST => Ok(host.to_string()),
+                PORT => Ok(number()?.to_string()),
+                placeholder => Self { owner, ..*self }.value(placeholder),
+            })
+        };
+        let items: Result<Vec<_>, _> = nodes.iter().map(item).collect();
+        Ok(items?.join(&form.separator))
     }
 }
 
@@ -377,8 +448,7 @@ workloads = ["set"]
 reads = "old"
 "#;
 
-    #[test]
-    fn placeholders_stand_for_ports_and_places() {
+    fn at_n2(test: impl FnOnce(TemplateVars<'_>)) {
         let settings = Settings::parse(Path::new("/here/a.toml"), FILE.to_owned()).unwrap();
         let addresses = Addresses {
             listen: vec![vec![1, 2], vec![3, 4], vec![5, 6]],
@@ -395,30 +465,82 @@ reads = "old"
             addresses: &addresses,
             members: Default::default(),
         };
+        test(vars);
+    }
 
-        for (text, filled) in [
-            ("{node} {index} {nodes} {seed} {workload}", "n2 1 3 7 set"),
-            ("{listen} {listen.bus} {port.bus}", "3 4 14"),
-            ("{port.n3} {port.n1.bus}", "15 12"),
-            ("{host}:{host.n1}", "10.0.0.2:10.0.0.1"),
-            ("{peers.bus} {reads}", "10.0.0.1:12,10.0.0.3:16 old"),
-            ("{all}", "10.0.0.1:11,10.0.0.2:13,10.0.0.3:15"),
-            ("{hosts}", "10.0.0.1,10.0.0.2,10.0.0.3"),
-            ("{hosts as a@ADDRESS}", "a@10.0.0.1,a@10.0.0.2,a@10.0.0.3"),
-            (
-                "{peers as NODE=ADDRESS/x}",
-                "n1=10.0.0.1:11/x,n3=10.0.0.3:15/x",
-            ),
-            ("{{\"a\": {here} {data}}}", "{\"a\": /here /run/n2}"),
-        ] {
-            assert_eq!(vars.fill(text).unwrap(), filled);
-        }
-        let wrong = |owner, text| TemplateVars { owner, ..vars }.fill(text).unwrap_err();
-        assert_eq!(
-            wrong(vars.owner, "{port.raft}"),
-            "unknown port `raft` in {port.raft}; add it to node.ports, or use one of: client, bus"
-        );
-        assert!(wrong(vars.owner, "{").contains("unmatched brace"));
-        assert!(wrong(None, "{port}").contains("name one, as in {port.n1}"));
+    #[test]
+    fn lists_are_spread_over_arguments() {
+        at_n2(|vars| {
+            assert_eq!(
+                vars.fill_word("{peers...}").unwrap(),
+                ["10.0.0.1:11", "10.0.0.3:15"]
+            );
+            assert_eq!(
+                vars.fill_word("{peers as -p {index + 1}...}").unwrap(),
+                ["-p", "1", "-p", "3"]
+            );
+            vars.fill_word("-p={peers...}").unwrap_err();
+        });
+    }
+
+    #[test]
+    fn files_keep_their_own_braces() {
+        at_n2(|vars| {
+            for (text, filled) in [
+                (r#"{"a":{"id":{index+1}}}"#, r#"{"a":{"id":2}}"#),
+                (
+                    "{port: 1} {} { a } ${port} {{port}} x{3} {",
+                    "{port: 1} {} { a } ${port} {port} x{3} {",
+                ),
+                (r#"{{peers as "NODE":PORT}}"#, r#"{"n1":11,"n3":15}"#),
+                (
+                    r"{peers as - {id: {index}} sep '\n'}",
+                    "- {id: 0}\n- {id: 2}",
+                ),
+            ] {
+                assert_eq!(vars.fill_file(text).unwrap(), filled);
+            }
+            vars.fill_file("port: {lisen}").unwrap_err();
+        });
+    }
+
+    #[test]
+    fn placeholders_stand_for_ports_and_places() {
+        at_n2(|vars| {
+            for (text, filled) in [
+                ("{index+1} {9001 + index*10} {nodes-1-1+5}", "2 9011 6"),
+                (
+                    "{peers as {index+1}=HOST:PORT:{port.bus} sep ';'}",
+                    "1=10.0.0.1:11:12;3=10.0.0.3:15:16",
+                ),
+                (
+                    "[{peers.bus as {\"EXPORT\":PORT}}]",
+                    "[{\"EXPORT\":12},{\"EXPORT\":16}]",
+                ),
+                ("{node} {index} {nodes} {seed} {workload}", "n2 1 3 7 set"),
+                ("{listen} {listen.bus} {port.bus}", "3 4 14"),
+                ("{port.n3} {port.n1.bus}", "15 12"),
+                ("{host}:{host.n1}", "10.0.0.2:10.0.0.1"),
+                ("{peers.bus} {reads}", "10.0.0.1:12,10.0.0.3:16 old"),
+                ("{all}", "10.0.0.1:11,10.0.0.2:13,10.0.0.3:15"),
+                ("{hosts}", "10.0.0.1,10.0.0.2,10.0.0.3"),
+                ("{hosts as a@ADDRESS}", "a@10.0.0.1,a@10.0.0.2,a@10.0.0.3"),
+                (
+                    "{peers as NODE=ADDRESS/x}",
+                    "n1=10.0.0.1:11/x,n3=10.0.0.3:15/x",
+                ),
+                ("{{\"a\": {here} {data}}}", "{\"a\": /here /run/n2}"),
+            ] {
+                assert_eq!(vars.fill(text).unwrap(), filled);
+            }
+            let wrong = |owner, text| TemplateVars { owner, ..vars }.fill(text).unwrap_err();
+            assert_eq!(
+                wrong(vars.owner, "{port.raft}"),
+                "unknown port `raft` in {port.raft}; add it to node.ports, or use one of: client, bus"
+            );
+            assert!(wrong(vars.owner, "{").contains("unmatched brace"));
+            assert!(wrong(None, "{port}").contains("name one, as in {port.n1}"));
+            assert!(wrong(vars.owner, "{node+1}").contains("not a number"));
+        });
     }
 }

@@ -5,6 +5,7 @@ mod declaration;
 pub(crate) mod faults;
 mod hosts;
 pub(crate) mod membership;
+pub(crate) mod node;
 pub(crate) mod output;
 pub(crate) mod schedule;
 pub(crate) mod test_template;
@@ -25,6 +26,7 @@ use self::client::{ClientTable, LeaderTable, Operations};
 use self::faults::{BootstrapTable, FaultsTable};
 use self::hosts::HostsTable;
 use self::membership::MembershipTable;
+use self::node::{FileSource, Ports};
 use self::output::OutputTable;
 use self::schedule::ScheduleTable;
 use self::test_template::{NO_CLIENTS, TemplateTable};
@@ -44,6 +46,7 @@ pub(crate) struct Tables {
     pub(crate) name: Option<String>,
     pub(crate) nodes: Option<Spanned<usize>>,
     network: Option<Text>,
+    pub(crate) level: Option<Text>,
     pub(crate) hosts: Option<HostsTable>,
     #[serde(default)]
     pub(crate) parameters: BTreeMap<Text, String>,
@@ -105,7 +108,13 @@ pub(crate) struct NodeTable {
     pub(crate) others: Vec<Text>,
     #[serde(default)]
     pub(crate) environment: BTreeMap<String, Text>,
-    pub(crate) ports: Option<Vec<Text>>,
+    pub(crate) ports: Option<Ports>,
+    /// Configuration files, by their paths in the node's folder.
+    #[serde(default)]
+    pub(crate) files: BTreeMap<Text, FileSource>,
+    /// The paths beside the subject file that also appear in the node's folder.
+    #[serde(default)]
+    pub(crate) links: Vec<Text>,
     /// True if each node starts only after the previous ones are healthy.
     #[serde(default)]
     pub(crate) in_order: bool,
@@ -325,7 +334,7 @@ impl Tables {
 
         self.is_running_database = true;
         self.nodes = Some(Spanned::new(0..0, 1));
-        self.node.insert(missing_table()).get_mut().ports = Some(Vec::new());
+        self.node.insert(missing_table()).get_mut().ports = Some(Ports::Names(Vec::new()));
         Ok(())
     }
 

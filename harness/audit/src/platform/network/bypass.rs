@@ -6,8 +6,8 @@ use std::sync::{Arc, OnceLock};
 use procfs::net::TcpState;
 use tribunal_histories::NodeId;
 
-use crate::config::topology::ProcessOwner;
-use crate::platform::process::owner::Processes;
+use crate::config::topology::{Addresses, ProcessOwner};
+use crate::platform::process::owner::{Processes, had_connection};
 use crate::relay::LinkEnds;
 
 /// A connection to a node that bypasses the proxies, although a cut should separate its two ends.
@@ -60,11 +60,32 @@ impl Bypass {
                  give it {{port.{to}.{name}}} instead of {{listen.{name}}}"
             ),
             None => format!(
-                "{from} bypassed a partition by connecting to {to} on a port that the subject file does not declare; \
-                 add it to node.ports, and give the nodes its {{port.NAME}}"
+                "{from} bypassed a partition by connecting to {to} on port {port}, which has no proxy; \
+                 use `--virtual-time`, or add it to node.ports, and give the nodes its {{port.NAME}}"
             ),
         }
     }
+}
+
+/// Describes the ports without a proxy, if nodes may have used them between two scans: there were short connections, or
+/// no traffic between nodes was proxied at all.
+pub(super) fn unproxied_ports(addresses: &Addresses, has_proxied_peers: bool) -> Option<String> {
+    let mut suspects = Vec::new();
+    for (node, opened) in &addresses.opened {
+        let unproxied = opened
+            .iter()
+            .filter(|it| !addresses.listen[node.index()].contains(it));
+        let used = unproxied.filter(|it| !has_proxied_peers || had_connection(**it));
+        suspects.extend(used.map(|port| format!("{port} at {node}")));
+    }
+
+    (!suspects.is_empty()).then(|| {
+        format!(
+            "nodes may have bypassed partitions through ports that have no proxy ({}); \
+             use `--virtual-time`, or name them in node.ports and listen on {{listen.NAME}}",
+            suspects.join(", ")
+        )
+    })
 }
 
 #[cfg(test)]

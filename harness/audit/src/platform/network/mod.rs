@@ -27,7 +27,7 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, NOWHERE};
 
 use self::addresses::{bind_mount, free_ports, register_host_names, show_own_host_names};
-use self::bypass::FirstBypass;
+use self::bypass::{FirstBypass, unproxied_ports};
 use self::firewall::Firewall;
 use self::proxy::PeerConnections;
 use self::switch::Hosts;
@@ -112,6 +112,7 @@ enum Transport {
     Proxy {
         bypass: FirstBypass,
         peers: PeerConnections,
+        has_cut: bool,
     },
     Switch {
         hosts: Hosts,
@@ -131,7 +132,11 @@ impl Network {
         Ok(Self {
             relay,
             addresses,
-            transport: Transport::Proxy { bypass, peers },
+            transport: Transport::Proxy {
+                bypass,
+                peers,
+                has_cut: false,
+            },
         })
     }
 
@@ -259,10 +264,23 @@ impl Network {
 
     /// Describes a connection that bypassed a partition, if one was found. `ports` has the names of the ports.
     pub(crate) fn bypass(&self, ports: &[String]) -> Option<String> {
-        let Transport::Proxy { bypass, .. } = &self.transport else {
+        let Transport::Proxy {
+            bypass,
+            has_cut: true,
+            ..
+        } = &self.transport
+        else {
             return None;
         };
-        Some(bypass.get()?.explanation(&self.addresses.listen, ports))
+        match bypass.get() {
+            Some(found) => Some(found.explanation(&self.addresses.listen, ports)),
+            None => unproxied_ports(&self.addresses, self.traffic().between_nodes > 0),
+        }
+    }
+
+    /// Returns whether faults affect only the traffic that passes through proxies.
+    pub(crate) fn has_proxies(&self) -> bool {
+        matches!(self.transport, Transport::Proxy { .. })
     }
 }
 
@@ -274,7 +292,8 @@ impl Cut for Network {
         match &mut self.transport {
             Transport::World(links) => links.cut(grudge),
             Transport::Firewall(firewall) => firewall.cut(grudge),
-            Transport::Proxy { .. } | Transport::Switch { .. } => {}
+            Transport::Proxy { has_cut, .. } => *has_cut |= grudge.links().next().is_some(),
+            Transport::Switch { .. } => {}
         }
     }
 }

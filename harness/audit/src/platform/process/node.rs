@@ -217,7 +217,7 @@ impl ServerNode {
     }
 
     /// Repeats the health check in the background until it passes, times out, or is no longer needed.
-    fn start_health_check(&mut self) {
+    pub(crate) fn start_health_check(&mut self) {
         self.health = Arc::default();
         let (health_check, health_timeout) = (Arc::clone(&self.health_check), self.health_timeout);
         let (answer, timing) = (Arc::downgrade(&self.health), self.health_timing);

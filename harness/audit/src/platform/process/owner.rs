@@ -12,12 +12,12 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use procfs::net::{TcpNetEntry, tcp, tcp6};
+use procfs::net::{TcpNetEntry, TcpState, UdpState, tcp, tcp6};
 use procfs::process::{FDTarget, Process, all_processes};
 use rustix::process::{Pid, Signal, kill_process};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, Host};
-use tribunal_virtual_time::nodes;
+use tribunal_virtual_time::nodes::{self, OpenPort};
 
 use crate::config::topology::{NODES_MAX, ProcessOwner};
 use crate::platform::hosts::{host_of_clients, host_of_node};
@@ -150,6 +150,27 @@ impl Processes {
         sockets().filter_map(owned).collect()
     }
 
+    /// Returns the ports at which a node waits for connections or datagrams, in ascending order. In a world, only the
+    /// main thread may ask.
+    pub(crate) fn open_ports(&self, node: NodeId) -> Vec<OpenPort> {
+        let mut ports = if self.in_world {
+            nodes::open_ports(host_of_node(node)).unwrap_or_default()
+        } else {
+            self.of(node).into_iter().flat_map(ports_of).collect()
+        };
+        ports.sort_by_key(|it| (it.number, it.is_udp, it.ip));
+        ports.dedup_by_key(|it| it.number);
+        ports
+    }
+
+    /// Returns whether a port is one of the node's [open ports](Self::open_ports).
+    pub(crate) fn has_port(&self, node: NodeId, number: u16) -> bool {
+        if self.in_world {
+            return nodes::has_port(host_of_node(node), number);
+        }
+        self.open_ports(node).iter().any(|it| it.number == number)
+    }
+
     fn all(&self) -> Vec<(i32, ProcessOwner)> {
         let known = self.lock().clone();
         let processes = all_processes().into_iter().flatten().flatten();
@@ -190,6 +211,36 @@ fn sockets() -> impl Iterator<Item = TcpNetEntry> {
         socket.local_address = canonical(socket.local_address);
         socket.remote_address = canonical(socket.remote_address);
         socket
+    })
+}
+
+/// Returns the open ports of a process, which may be in another network namespace.
+fn ports_of(id: i32) -> Vec<OpenPort> {
+    let own = Vec::from_iter(sockets_of(id));
+    let Some(process) = Process::new(id).ok().filter(|_| !own.is_empty()) else {
+        return Vec::new();
+    };
+    let port = |address: SocketAddr, is_udp| OpenPort {
+        number: address.port(),
+        ip: address.ip().to_canonical(),
+        is_udp,
+    };
+
+    let tcp = process.tcp().into_iter().chain(process.tcp6()).flatten();
+    let tcp = tcp.filter(|it| it.state == TcpState::Listen && own.contains(&it.inode));
+    let udp = process.udp().into_iter().chain(process.udp6()).flatten();
+    let udp = udp.filter(|it| it.state == UdpState::Close && own.contains(&it.inode));
+    tcp.map(|it| port(it.local_address, false))
+        .chain(udp.map(|it| port(it.local_address, true)))
+        .collect()
+}
+
+/// Returns whether a TCP connection to a port of this machine has ended within about a minute.
+pub(crate) fn had_connection(port: u16) -> bool {
+    let mut all = tcp().into_iter().chain(tcp6()).flatten();
+    all.any(|it| {
+        it.state == TcpState::TimeWait
+            && [it.local_address.port(), it.remote_address.port()].contains(&port)
     })
 }
 

@@ -126,8 +126,9 @@ impl RunContext {
             Time::Virtual => Processes::in_world(is_client_cut),
             Time::Real | Time::Stepped => Processes::new(is_client_cut),
         };
-        let network = start_network(plan, seed, &folder, &processes)
+        let mut network = start_network(plan, seed, &folder, &processes)
             .map_err(|error| format!("cannot set up the network: {error}"))?;
+        plan.settings.apply_stated_ports(&mut network.addresses);
 
         Ok(Self {
             plan: plan.clone(),

@@ -41,7 +41,7 @@ impl RunContext {
         let variables = environment.iter();
         let variables = variables.map(|(name, text)| Ok((name.clone(), fill(text)?)));
         Ok(ProgramStart {
-            command: command.into_iter().map(fill).collect::<Result<_, _>>()?,
+            command: self.vars(owner).fill_command(command)?,
             environment: variables.collect::<Result<_, String>>()?,
             owner,
             processes: self.processes.clone(),

@@ -108,6 +108,8 @@ impl Nodes {
                 .and_then(|()| marker.map_or(Ok(()), |name| fs::write(folder.join(name), ""))),
         };
         run.disk_result(node, erased);
+        let installed = self.install_files(run, node);
+        run.disk_result(node, installed.map_err(io::Error::other));
         self.disks.order(run, node, &DiskOrder::Sync);
     }
 

@@ -12,6 +12,7 @@ use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::deaths;
 
+use super::hints::start_hint;
 use super::{BootstrapState, Nodes};
 use crate::Time;
 use crate::config::group::{Probe, Restart};
@@ -214,7 +215,7 @@ impl Nodes {
         let hint = if group.is_service && status.success() {
             Some("If it is meant to exit, give it `x-tribunal: {job: true}`.".to_owned())
         } else {
-            settings.start_hint(group).filter(|_| !was_healthy)
+            start_hint(run, node).filter(|_| !was_healthy)
         };
         let log = &self.servers[node.index()].start.log;
         let failure = exited_early(what, status, hint.as_deref(), log);

@@ -37,6 +37,7 @@ impl Nodes {
         boot(run, id).map_err(cannot("machine"))?;
         let disks = machine(run, id).map_err(cannot("disk"))?;
         self.disks.add(id, disks);
+        self.install_files(run, id)?;
         self.channels
             .open(Some(id))
             .map_err(cannot("file for assertions"))?;
@@ -88,7 +89,7 @@ impl Nodes {
     ) -> Result<Version, String> {
         let start = self.node_program(run, id, group, container.as_ref())?;
         Ok(Version {
-            check: health_check(run, id, group, &start)?,
+            check: health_check(run, id, group, &start, self.ports.fixed.contains(id))?,
             health: group.health.clone(),
             start,
             container,
@@ -132,6 +133,25 @@ impl Nodes {
         if let Some(start) = run.ok_or_abort(start) {
             self.servers[id.index()].start = start;
         }
+        let refreshed = self.refresh_files(run, id);
+        run.ok_or_abort(refreshed);
+    }
+
+    /// Fills in the commands, the files and the health checks of a node again, after a port was learned.
+    pub(super) fn refresh_versions(&mut self, run: &RunContext, id: NodeId) -> Result<(), String> {
+        let (group, node) = (run.plan.settings.group_of(id), &self[id]);
+        let current = self.version(run, id, group, node.container.clone())?;
+        let upgrade = group.upgrade.as_deref().zip(node.upgrade.as_ref());
+        let upgrade = upgrade
+            .map(|(new, old)| self.version(run, id, new, old.container.clone()))
+            .transpose()?;
+
+        let node = &mut self.servers[id.index()];
+        (node.start, node.health_check, node.upgrade) = (current.start, current.check, upgrade);
+        if node.is_up() && !node.is_healthy() {
+            node.start_health_check();
+        }
+        self.refresh_files(run, id)
     }
 
     fn node_program(
@@ -259,6 +279,7 @@ fn health_check(
     id: NodeId,
     group: &Group,
     node: &ProgramStart,
+    has_fixed_ports: bool,
 ) -> Result<HealthCheck, String> {
     let addresses = &run.network.addresses;
     let port = match &group.health.probe {
@@ -289,7 +310,19 @@ fn health_check(
 
     let beside = run.network.host(Some(ProcessOwner::Client(id)));
     let place = (addresses.hosts[id.index()], port);
-    let check = Arc::new(move |timeout| accepts(place.into(), beside.as_deref(), timeout));
+    let is_own = has_fixed_ports && matches!(group.health.probe, Probe::Port(_));
+    let check: HealthCheck = if is_own && run.plan.network == NetworkKind::Loopback {
+        // A connection might reach another program that has this port.
+        let processes = run.processes.clone();
+        Arc::new(move |_| {
+            let is_open = processes.has_port(id, port);
+            is_open
+                .then_some(())
+                .ok_or_else(|| format!("it has not opened port {port}"))
+        })
+    } else {
+        Arc::new(move |timeout| accepts(place.into(), beside.as_deref(), timeout))
+    };
     if group.health.is_default {
         run.with_query(id, check)
     } else {

@@ -6,8 +6,11 @@ mod damage;
 mod disk_faults;
 mod disks;
 mod exits;
+mod files;
+mod hints;
 mod logs;
 mod machines;
+mod ports;
 mod processes;
 mod scripts;
 mod startup;
@@ -27,9 +30,11 @@ use self::damage::Damage;
 use self::disks::Disks;
 use self::exits::Exits;
 use self::logs::follow_events;
+use self::ports::Ports;
 use self::stops::Stops;
 use super::context::RunContext;
 use crate::Time;
+use crate::config::settings::nodes::FilledFile;
 use crate::events::{EventTail, JudgedEvents};
 use crate::platform::process::clock::{ClockBackend, ClockState};
 use crate::platform::process::node::ServerNode;
@@ -47,6 +52,9 @@ pub(super) const TICKS_PER_SCAN: u64 = 10;
 
 pub(crate) struct Nodes {
     servers: Vec<ServerNode>,
+    ports: Ports,
+    /// The files of each node, as they were last written.
+    files: BTreeMap<NodeId, Vec<FilledFile>>,
     exits: Exits,
     /// The number of node processes that have ended, for any reason.
     ended_count: u64,
@@ -109,6 +117,8 @@ impl Nodes {
         let plan = &run.plan;
         let mut nodes = Self {
             servers: Vec::new(),
+            ports: Ports::new(run),
+            files: BTreeMap::new(),
             exits: Exits::default(),
             ended_count: 0,
             served: BTreeMap::new(),
@@ -222,6 +232,7 @@ impl Nodes {
             self.poll_exits(run);
         }
         self.poll_assertions(run);
+        self.check_late_ports(run);
         self.events.end(run.event_time());
     }
 

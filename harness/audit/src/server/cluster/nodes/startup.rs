@@ -11,6 +11,7 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers;
 
 use super::Nodes;
+use super::hints::health_hint;
 use crate::config::group::{Condition, Dependency, Group, Restart};
 use crate::config::settings::{JOB_TIMEOUT, SETUP_WAIT};
 use crate::platform::hosts::host_of_node;
@@ -30,6 +31,7 @@ impl Nodes {
         self.watch_log_writes(run);
         self.wait_until_healthy(run, stop);
         if run.failure.is_none() && !stop() {
+            self.record_ports(run);
             self.declare_catalogs(run);
             self.wait_for_setup(run, stop);
         }
@@ -79,10 +81,11 @@ impl Nodes {
                 &name,
                 node.health_timeout,
                 why,
-                &settings.health_hint(group),
+                &health_hint(run, node.id),
                 log,
             )
             .into()),
+            _ if self.ports.is_pending(node.id) => Ok(false),
             // A service that is started again whenever it has completed need not stay up.
             _ => Ok(node.is_healthy() || group.may_complete() && node.has_succeeded),
         }
@@ -98,6 +101,7 @@ impl Nodes {
                 }
             }
             self.poll(run);
+            self.learn_ports(run);
 
             match self
                 .servers
