@@ -54,6 +54,7 @@ pub(crate) fn culprits(
         begun.filter(|operation| operation.key == last.key)
     };
     let mut failed: Vec<_> = begun().filter(|one| one.outcome == Outcome::Fail).collect();
+    failed.retain(|operation| !is_unsupported(history, operation));
     if failed.is_empty() {
         return Vec::new();
     }
@@ -85,6 +86,22 @@ pub(crate) fn culprits(
         stop,
     };
     trial.blame(failed)
+}
+
+/// Returns whether the error of an operation says that the system or its client does not have it.
+fn is_unsupported(history: &History, operation: &Operation) -> bool {
+    const PHRASES: [&str; 5] = [
+        "has no [operation.",
+        "unsupported",
+        "not supported",
+        "unimplemented",
+        "not implemented",
+    ];
+
+    operation.returned.is_some_and(|position| {
+        let error = history.record(position).error.to_string().to_lowercase();
+        PHRASES.iter().any(|it| error.contains(it))
+    })
 }
 
 /// An attempt to explain a core by failed operations.

@@ -1,9 +1,10 @@
 //! A server's reply, and the paths that select a part of it.
 //!
 //! In `{"kvs":[{"value":"Mw=="}]}`, the path `reply.kvs?.0.value as base64` selects 3. In `{}` it selects null,
-//! because the question mark allows `kvs` to be missing.
+//! because the question mark allows `kvs` to be missing. In `VALUE 3`, the path `reply ~ VALUE (.*)` selects 3.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use regex_lite::Regex;
 use serde_json::Value as Json;
 
 use crate::output::shown;
@@ -12,6 +13,8 @@ use crate::output::shown;
 pub(crate) const MISSING_PART: &str = "the reply has no";
 
 const HEADERS: &str = "headers";
+const EQUALS: &str = " == ";
+const MATCHES: &str = " ~ ";
 
 pub(crate) enum Reply {
     Success(Json),
@@ -22,47 +25,106 @@ pub(crate) enum Reply {
     },
 }
 
+/// Reads the body of a reply as JSON, or else as text.
+pub(crate) fn parse_body(text: &str) -> Json {
+    serde_json::from_str(text).unwrap_or_else(|_| text.into())
+}
+
+/// Returns a string without its quotes, and anything else as JSON.
+pub(crate) fn text_of(part: &Json) -> String {
+    part.as_str()
+        .map_or_else(|| part.to_string(), str::to_owned)
+}
+
 pub(crate) struct ReplyPath<'a> {
     /// The fields and indexes after `reply`, each with a dot before it.
     steps: &'a str,
     is_base64: bool,
+    /// The pattern whose first group is taken from the selected text.
+    pattern: Option<Regex>,
     /// True if it begins with `headers` instead, as in `headers.etag`.
     pub(crate) is_of_headers: bool,
 }
 
-/// A condition on a reply: `reply.is_leader`, `reply.0 == master`, or `reply.leader == reply.id`.
+/// A condition on a reply: `reply.is_leader`, `reply.0 == master`, `reply.leader == reply.id`, or `reply ~ ^OK`.
 pub(crate) struct Condition<'a> {
-    path: ReplyPath<'a>,
-    other: Option<&'a str>,
+    pub(crate) path: ReplyPath<'a>,
+    test: Test<'a>,
+}
+
+enum Test<'a> {
+    IsSet,
+    Equals(&'a str),
+    EqualsPart(ReplyPath<'a>),
+    Matches(Regex),
 }
 
 impl<'a> Condition<'a> {
+    /// Returns whether an entry of a list such as `definite` is a condition, and not a part of a message.
+    pub(crate) fn is_comparison(text: &str) -> bool {
+        text.starts_with("reply") && (text.contains(EQUALS) || text.contains(MATCHES))
+    }
+
     pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
-        let (path, other) = text
-            .split_once(" == ")
-            .map_or((text, None), |(path, other)| (path, Some(other)));
-        if let Some(other) = other.filter(|other| other.starts_with("reply")) {
-            ReplyPath::parse(other)?;
-        }
-        Ok(Self {
-            path: ReplyPath::parse(path)?,
-            other,
-        })
+        Self::parse_with(text, ReplyPath::parse)
+    }
+
+    /// Parses a condition on the body or the headers of a reply.
+    pub(crate) fn parse_with_headers(text: &'a str) -> Result<Self, String> {
+        Self::parse_with(text, ReplyPath::parse_with_headers)
+    }
+
+    fn parse_with(
+        text: &'a str,
+        parse_path: fn(&'a str) -> Result<ReplyPath<'a>, String>,
+    ) -> Result<Self, String> {
+        let (path, other) = split(text, EQUALS);
+        let mut path = parse_path(path)?;
+        let test = match other {
+            Some(other) if other.starts_with("reply") => Test::EqualsPart(ReplyPath::parse(other)?),
+            Some(other) => Test::Equals(other),
+            None => path.pattern.take().map_or(Test::IsSet, Test::Matches),
+        };
+        Ok(Self { path, test })
+    }
+
+    /// Returns whether it is only a path.
+    pub(crate) fn is_flag(&self) -> bool {
+        matches!(self.test, Test::IsSet)
     }
 
     pub(crate) fn holds(&self, reply: &Json) -> Result<bool, String> {
-        let value = self.path.select(reply)?;
-        Ok(match self.other {
-            None => is_set(&value),
-            Some(other) if other.starts_with("reply") => {
-                !value.is_null() && value == ReplyPath::parse(other)?.select(reply)?
-            }
-            Some(other) => {
-                value == other
-                    || serde_json::from_str::<Json>(other).is_ok_and(|other| other == value)
-            }
+        self.accepts(&self.path.select(reply)?, reply)
+    }
+
+    /// Returns whether it holds for the part that its path has selected.
+    pub(crate) fn accepts(&self, part: &Json, reply: &Json) -> Result<bool, String> {
+        Ok(match &self.test {
+            Test::IsSet => is_set(part),
+            Test::Equals(other) => part == other || *part == parse_body(other),
+            Test::EqualsPart(other) => !part.is_null() && *part == other.select(reply)?,
+            Test::Matches(pattern) => !part.is_null() && pattern.is_match(&text_of(part)),
         })
     }
+}
+
+fn split<'a>(text: &'a str, operator: &str) -> (&'a str, Option<&'a str>) {
+    text.split_once(operator)
+        .map_or((text, None), |(left, right)| (left, Some(right)))
+}
+
+/// Returns the first group of a pattern that has matched, or the whole match if it has no groups.
+fn extract(pattern: &Regex, part: &Json) -> Result<Json, String> {
+    let text = text_of(part);
+    let missing = || format!("{MISSING_PART} match for `{pattern}`: {}", shown(&text));
+    let groups = pattern.captures(&text).ok_or_else(missing)?;
+
+    let found = groups
+        .iter()
+        .skip(usize::from(groups.len() > 1))
+        .flatten()
+        .next();
+    Ok(found.map_or(Json::Null, |it| parse_body(it.as_str())))
 }
 
 /// Returns whether a part of a reply means yes.
@@ -106,7 +168,7 @@ impl<'a> ReplyPath<'a> {
         if !text.starts_with(HEADERS) {
             return Self::parse(text);
         }
-        if text.contains(char::is_uppercase) {
+        if split(text, MATCHES).0.contains(char::is_uppercase) {
             return Err(format!(
                 "write the name of a header in lower case: `{}`",
                 text.to_lowercase()
@@ -117,18 +179,24 @@ impl<'a> ReplyPath<'a> {
 
     fn parse_after(root: &str, text: &'a str) -> Result<Self, String> {
         let encoded = text.strip_suffix(" as base64");
-        let steps = encoded.unwrap_or(text).strip_prefix(root);
+        let (path, pattern) = split(encoded.unwrap_or(text), MATCHES);
+        let pattern = pattern.map(Regex::new).transpose();
+        let pattern =
+            pattern.map_err(|why| format!("cannot parse the pattern in `{text}`: {why}"))?;
+
+        let steps = path.strip_prefix(root);
         let is_path = |steps: &&str| {
             let has_dots = steps.is_empty() || steps.starts_with('.');
             has_dots && !steps.contains([' ', '['])
         };
         let steps = steps.filter(is_path).ok_or_else(|| {
             format!(
-                "cannot parse `{text}`; expected a path such as `reply`, `reply.value` or `reply.items?.0 as base64`"
+                "cannot parse `{text}`; expected a path such as `reply`, `reply.value`, `reply.items?.0 as base64` or `reply ~ VALUE (.*)`"
             )
         })?;
         Ok(Self {
             steps,
+            pattern,
             is_base64: encoded.is_some(),
             is_of_headers: root == HEADERS,
         })
@@ -138,6 +206,9 @@ impl<'a> ReplyPath<'a> {
     pub(crate) fn select(&self, reply: &Json) -> Result<Json, String> {
         let steps = Vec::from_iter(self.steps.split('.').skip(1));
         let mut part = follow(&steps, reply, reply)?;
+        if let Some(pattern) = self.pattern.as_ref().filter(|_| !part.is_null()) {
+            part = extract(pattern, &part)?;
+        }
         self.decode(&mut part)?;
         Ok(part)
     }

@@ -22,6 +22,10 @@ pub(crate) struct ClientTable {
     pub(crate) http: Option<Text>,
     /// The address of a server that speaks Redis's protocol.
     pub(crate) redis: Option<Text>,
+    /// The address of a server that speaks lines of text or JSON.
+    pub(crate) tcp: Option<Text>,
+    /// The end of each line that is sent to it.
+    line_end: Option<Text>,
     /// The URL of a SQL database or an S3 bucket, and that of its replicas for reads.
     pub(crate) url: Option<Text>,
     pub(crate) replica: Option<Text>,
@@ -35,6 +39,9 @@ pub(crate) struct ClientTable {
     /// The errors after which no operation has had an effect: HTTP statuses, and parts of error messages.
     #[serde(default)]
     pub(crate) definite: Vec<Value>,
+    /// The errors whose outcome is unknown, whatever `ok_if` and `definite` say.
+    #[serde(default)]
+    pub(crate) indeterminate: Vec<Value>,
     #[serde(default)]
     pub(crate) environment: BTreeMap<String, Text>,
     #[serde(default = "default_ms::<5_000>")]
@@ -50,12 +57,13 @@ pub(crate) struct ClientTable {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OperationTable {
-    /// An HTTP method and a path, or a Redis command and its arguments.
+    /// An HTTP method and a path, a Redis command and its arguments, or the words of a line.
+    #[serde(default = "no_words")]
     pub(crate) request: CommandLine,
     /// HTTP headers that add to those of the client, or replace them.
     #[serde(default)]
     pub(crate) headers: BTreeMap<String, Text>,
-    /// The JSON body of an HTTP request.
+    /// The JSON body of an HTTP request or a line.
     #[serde(default)]
     pub(crate) body: Value,
     /// The fields of a form, which is sent instead.
@@ -63,7 +71,7 @@ pub(crate) struct OperationTable {
     pub(crate) form: Value,
     /// The part of the reply that is the operation's result. By default, that is the whole reply.
     pub(crate) result: Option<Text>,
-    /// The part of the reply that says whether the operation took effect.
+    /// The condition on the reply under which the operation took effect.
     pub(crate) ok_if: Option<Text>,
     /// The errors that mean that there is no value.
     #[serde(default)]
@@ -71,6 +79,13 @@ pub(crate) struct OperationTable {
     /// More errors after which this operation has had no effect.
     #[serde(default)]
     pub(crate) definite: Vec<Value>,
+    /// The errors whose outcome is unknown, whatever `ok_if` and `definite` say.
+    #[serde(default)]
+    pub(crate) indeterminate: Vec<Value>,
+}
+
+fn no_words() -> CommandLine {
+    Spanned::new(0..0, Vec::new())
 }
 
 impl OperationTable {
@@ -105,7 +120,7 @@ impl LeaderTable {
                 ensure(
                     client.address().is_some(),
                     request,
-                    "leader.request needs client.http or client.redis",
+                    "leader.request needs client.http, client.redis or client.tcp",
                 )?;
                 client.check_request(request, &self.body)?;
                 Condition::parse(when.get_ref())
@@ -114,7 +129,7 @@ impl LeaderTable {
             }
             _ => Err((
                 place,
-                "[leader] needs either `command = [\"PROGRAM\", …]`, or `request` and `when`"
+                "[leader] needs either `command = [\"PROGRAM\", …]`, or `request` and `when`; for a line of JSON, write `request = []`"
                     .to_owned(),
             )),
         }
@@ -129,7 +144,14 @@ pub(crate) type Operations = BTreeMap<Text, OperationTable>;
 impl ClientTable {
     /// Returns the server's address, if the built-in client sends the file's requests.
     pub(crate) fn address(&self) -> Option<&Text> {
-        self.http.as_ref().or(self.redis.as_ref())
+        self.http
+            .as_ref()
+            .or(self.redis.as_ref())
+            .or(self.tcp.as_ref())
+    }
+
+    pub(crate) fn line_end(&self) -> &str {
+        self.line_end.as_ref().map_or("\n", |it| it.get_ref())
     }
 
     /// Returns the protocol of its URL, if it has one.
@@ -162,16 +184,21 @@ impl ClientTable {
             self.command.is_some() && self.built_in.is_none(),
             self.http.is_some(),
             self.redis.is_some(),
+            self.tcp.is_some(),
             self.url.is_some(),
         ];
         if kinds.iter().filter(|is_set| **is_set).count() != 1 {
             return error(
                 "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `url = \"postgres://…\"`, \
-                 `http = \"{host}:{port}\"` and `redis = \"{host}:{port}\"`, or `command` and one of the others with \
+                 `http = \"{host}:{port}\"`, `redis = …` and `tcp = …`, or `command` and one of the others with \
                  `built_in = [\"WORKLOAD\", …]`",
             );
         }
         self.check_built_in()?;
+        self.check_line_end()?;
+        if self.address().is_none() && !self.indeterminate.is_empty() {
+            return error("client.indeterminate needs client.http, client.redis or client.tcp");
+        }
         if self.http.is_none() && !self.headers.is_empty() {
             return error("client.headers needs client.http");
         }
@@ -192,7 +219,7 @@ impl ClientTable {
             }
             return error(
                 "a client program cannot use [operation.NAME] or client.definite; replace client.command by \
-                 client.http or client.redis",
+                 client.http, client.redis or client.tcp",
             );
         };
         let why = "expected HOST:PORT without a scheme or path, such as \"{host}:{port}\"; TLS is not supported";
@@ -209,7 +236,7 @@ impl ClientTable {
             ));
         }
 
-        self.check_errors(&self.definite, address)?;
+        self.check_errors(self.definite.iter().chain(&self.indeterminate), address)?;
         for (name, operation) in operations {
             if own_workloads.is_empty() {
                 check_name(name)?;
@@ -217,6 +244,15 @@ impl ClientTable {
             self.check_operation(name, operation)?;
         }
         Ok(())
+    }
+
+    fn check_line_end(&self) -> Result<(), ConfigError> {
+        let Some(end) = &self.line_end else {
+            return Ok(());
+        };
+        ensure(self.tcp.is_some(), end, "client.line_end needs client.tcp")?;
+        let why = r#"expected "\n", "\r\n" or "", in double quotes"#;
+        ensure(["\n", "\r\n", ""].contains(&self.line_end()), end, why)
     }
 
     fn check_built_in(&self) -> Result<(), ConfigError> {
@@ -294,11 +330,27 @@ impl ClientTable {
                 matches!(&**request.get_ref(), [_, path] if path.get_ref().starts_with('/'));
             let why = "expected a method and a path, as in `request = [\"GET\", \"/keys/{key}\"]`";
             ensure(is_word && has_path, request, why)?;
+        } else if self.tcp.is_some() {
+            let why = "expected a line, as in `request = [\"GET {key}\"]`, or a JSON `body`";
+            ensure(first.is_some() || !body.is_nil(), request, why)?;
+            let has_break = request
+                .get_ref()
+                .iter()
+                .any(|it| it.get_ref().contains(['\r', '\n']));
+            ensure(
+                !has_break,
+                request,
+                "a request is one line; remove the line break, or set client.line_end",
+            )?;
         } else {
             let why =
                 "expected a command and its arguments, as in `request = [\"GET\", \"{key}\"]`";
             ensure(is_word, request, why)?;
-            ensure(body.is_nil(), request, "`body` needs client.http")?;
+            ensure(
+                body.is_nil(),
+                request,
+                "`body` needs client.http or client.tcp",
+            )?;
         }
         Ok(())
     }
@@ -308,7 +360,18 @@ impl ClientTable {
         name: &Text,
         operation: &OperationTable,
     ) -> Result<(), ConfigError> {
+        let has_request =
+            !operation.request.span().is_empty() || self.tcp.is_some() && !operation.body.is_nil();
+        ensure(has_request, name, "missing field `request`")?;
         self.check_request(&operation.request, &operation.body)?;
+        // `OK false` would pass for an acknowledgement.
+        let why = "with client.tcp, `cas` needs `ok_if`, as in `ok_if = \"reply == OK\"`";
+        ensure(
+            self.tcp.is_none() || name.get_ref() != "cas" || operation.ok_if.is_some(),
+            name,
+            why,
+        )?;
+
         ensure(
             self.http.is_some() || operation.headers.is_empty(),
             name,
@@ -324,22 +387,50 @@ impl ClientTable {
             let why = "`form` must be a table, as in `form = { value = \"{value}\" }`";
             ensure(matches!(operation.form, Value::Map(_)), name, why)?;
         }
-        for path in operation.result.iter().chain(&operation.ok_if) {
-            let parsed =
-                ReplyPath::parse_with_headers(path.get_ref()).map_err(|why| wrong(path, why))?;
+
+        let result = operation
+            .result
+            .iter()
+            .map(|it| (it, ReplyPath::parse_with_headers(it.get_ref())));
+        let ok_if = operation.ok_if.iter().map(|it| {
+            (
+                it,
+                Condition::parse_with_headers(it.get_ref()).map(|it| it.path),
+            )
+        });
+        for (path, parsed) in result.chain(ok_if) {
+            let parsed = parsed.map_err(|why| wrong(path, why))?;
             ensure(
                 !parsed.is_of_headers || self.http.is_some(),
                 path,
                 "only HTTP replies have headers",
             )?;
         }
-        self.check_errors(&operation.absent, name)?;
-        self.check_errors(&operation.definite, name)
+
+        self.check_errors(
+            operation
+                .absent
+                .iter()
+                .filter(|it| it.as_name() != Some("")),
+            name,
+        )?;
+        self.check_errors(
+            operation.definite.iter().chain(&operation.indeterminate),
+            name,
+        )
     }
 
-    fn check_errors(&self, errors: &[Value], place: &Text) -> Result<(), ConfigError> {
+    fn check_errors<'a>(
+        &self,
+        errors: impl IntoIterator<Item = &'a Value>,
+        place: &Text,
+    ) -> Result<(), ConfigError> {
         for error in errors {
             let is_error = match error {
+                Value::Text(text) if Condition::is_comparison(text) => {
+                    Condition::parse(text).map_err(|why| wrong(place, why))?;
+                    self.address().is_some()
+                }
                 Value::Text(text) => !text.is_empty(),
                 Value::Int(status) => self.http.is_some() && (300..600).contains(status),
                 _ => false,

@@ -86,6 +86,7 @@ impl ActionTable {
             result: None,
             ok_if: self.ok_if.clone(),
             absent: Vec::new(),
+            indeterminate: Vec::new(),
             definite: self.definite.clone(),
         })
     }
@@ -147,8 +148,9 @@ impl ActionTable {
             );
         };
 
-        let why =
-            format!("membership.{name}.request needs client.http or client.redis; use a `command`");
+        let why = format!(
+            "membership.{name}.request needs client.http, client.redis or client.tcp; use a `command`"
+        );
         ensure(client.address().is_some(), name, why)?;
         for path in self.result.iter().chain(&self.ids) {
             ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;

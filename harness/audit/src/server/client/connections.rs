@@ -1,4 +1,4 @@
-//! The connections of the built-in client for HTTP, S3 and Redis. They stay open between requests.
+//! The connections of the built-in client for HTTP, S3, Redis and lines. They may stay open between requests.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};

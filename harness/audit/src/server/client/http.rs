@@ -12,11 +12,11 @@ use tribunal_histories::Value;
 use super::redirect::Target;
 use super::request::{Placeholders, Template};
 use crate::config::placeholders::{is_of_operation, replace_placeholders};
-use crate::config::reply::Reply;
+use crate::config::reply::{Reply, parse_body};
 use crate::config::tables::client::ClientTable;
 
 /// The longest reply that is read.
-const REPLY_BYTES_MAX: u64 = 16 << 20;
+pub(super) const REPLY_BYTES_MAX: u64 = 16 << 20;
 
 /// The characters that are escaped when a key or value is inserted into a path or a form.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
@@ -179,7 +179,7 @@ impl Response {
         let text = self.text.as_str();
         match self.status {
             200..300 if text.is_empty() => Reply::Success(Json::Null),
-            200..300 => Reply::Success(serde_json::from_str(text).unwrap_or_else(|_| text.into())),
+            200..300 => Reply::Success(parse_body(text)),
             status => Reply::Error {
                 status: Some(status.into()),
                 message: text.to_owned(),
@@ -289,7 +289,7 @@ fn has_zlib_header(data: &[u8]) -> bool {
         .is_some_and(|head| head[0] & 0x0f == 8 && u16::from_be_bytes(*head).is_multiple_of(31))
 }
 
-fn too_long() -> io::Error {
+pub(super) fn too_long() -> io::Error {
     io::Error::other("the reply is longer than 16 MiB")
 }
 
@@ -396,6 +396,6 @@ fn read_exactly(reader: &mut dyn BufRead, length: u64, body: &mut Vec<u8>) -> io
     (read as u64 == length).then_some(()).ok_or_else(incomplete)
 }
 
-fn incomplete() -> io::Error {
+pub(super) fn incomplete() -> io::Error {
     io::Error::other("the connection ended before the reply was complete")
 }

@@ -7,10 +7,11 @@ use std::io::{self, Write};
 
 use anyhow::Context;
 use serde_json::{Value as Json, json};
+use tribunal_engine::plan::declarations::{Effect, Operation, Returns};
 
 use super::{Client, Error};
 use crate::config::error::Text;
-use crate::config::reply::ReplyPath;
+use crate::config::reply::{ReplyPath, text_of};
 use crate::config::tables::Tables;
 use crate::config::tables::membership::{ActionTable, LIST};
 
@@ -31,11 +32,18 @@ pub(super) fn ask(tables: &Tables, arguments: &[String]) -> anyhow::Result<()> {
         .zip(action.and_then(ActionTable::operation))
         .context("the table has no request")?;
 
+    let declared = if name == LIST {
+        Operation::new(LIST, Effect::Read).returning(Returns::Any)
+    } else {
+        Operation::new(ASK, Effect::Update)
+    };
+
     let mut client = Client::new(tables, ASK, variables);
     let numbers = serde_json::from_str(numbers)?;
     for line in io::stdin().lines() {
         line?;
-        let reply = client.request(&operation, &numbers, name == LIST);
+        let reply = client.request(&operation, &numbers, declared);
+        let reply = reply.and_then(|it| client.interpret(&operation, declared, &it));
         let answer = match reply.and_then(|it| lines(action, &it).map_err(Error::Indeterminate)) {
             Ok(lines) => (0, lines.join("\n")),
             Err(Error::Definite(why)) => (REFUSED, why),
@@ -52,11 +60,7 @@ fn lines(action: &ActionTable, reply: &Json) -> Result<Vec<String>, String> {
         let items = part
             .as_array()
             .map_or(std::slice::from_ref(&part), Vec::as_slice);
-        let text = |item: &Json| {
-            item.as_str()
-                .map_or_else(|| item.to_string(), str::to_owned)
-        };
-        Ok::<_, String>(Vec::from_iter(items.iter().map(text)))
+        Ok::<_, String>(Vec::from_iter(items.iter().map(text_of)))
     };
 
     let names = items(action.result.as_ref())?;

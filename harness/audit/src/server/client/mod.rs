@@ -1,4 +1,4 @@
-//! The built-in client. [`sql`] and [`s3`] know their operations. For HTTP with JSON and for Redis's protocol, the
+//! The built-in client. [`sql`] and [`s3`] know their operations. For HTTP, Redis's protocol and lines over TCP, the
 //! subject file describes them:
 //!
 //! ```text
@@ -11,7 +11,10 @@
 //! in the same way. Its arguments are the subject file, the workload, and the names and values of the file's
 //! placeholders. The audit enforces the timeout by killing it.
 
+pub(super) mod advice;
+mod classify;
 mod connections;
+mod conventions;
 #[cfg(feature = "databases")]
 mod credentials;
 pub(super) mod database;
@@ -29,6 +32,7 @@ pub(super) mod results;
 mod s3;
 #[cfg(feature = "databases")]
 mod sql;
+mod tcp;
 #[cfg(test)]
 mod tests;
 #[cfg(feature = "databases")]
@@ -37,20 +41,26 @@ mod tls;
 use std::io::{self, BufRead, BufReader, Write};
 
 use serde_json::{Value as Json, json};
+use tribunal_engine::plan::declarations::{Operation, Returns};
 use tribunal_histories::Value;
 
+use self::classify::Classifier;
 use self::connections::{BUFFER_BYTES, Connections};
 use self::error::Error;
 use self::http::{After, Headers};
 use self::redirect::Target;
 use self::request::{Placeholders, Template};
-use crate::config::reply::{Reply, ReplyPath, is_set};
+use crate::config::reply::{Reply, text_of};
 use crate::config::settings::Settings;
 use crate::config::tables::Tables;
 use crate::config::tables::client::{OperationTable, REDIRECTS};
+use crate::output::shown;
 
 /// The first argument by which this program is started as a client.
 pub const CLIENT: &str = "built-in-client";
+
+/// The beginning of the error for an operation without a table.
+pub(super) const NO_TABLE: &str = "the subject file has no";
 
 const REDIRECTS_MAX: usize = 8;
 
@@ -164,43 +174,53 @@ impl<'a> Client<'a> {
     /// Performs an operation, and returns the line that says how it ended.
     fn perform(&mut self, call: &Json) -> Json {
         let function = call["f"].as_str().unwrap_or_default();
-        // A read has no effect in any case.
-        let is_read = self
-            .tables
-            .declarations(self.workload)
-            .of(function)
-            .never_updates();
-        let result = match self.tables.operation.get(function) {
-            Some(operation) => self.request(operation, call, is_read),
-            None => Err(Error::Definite(format!(
-                "the subject file has no [operation.{function}]"
-            ))),
+        let operation = self.tables.declarations(self.workload).of(function);
+        let Some(table) = self.tables.operation.get(function) else {
+            return json!({"type": "fail", "error": format!("{NO_TABLE} [operation.{function}]")});
         };
 
-        outcome(
-            result,
-            is_read,
-            std::mem::take(&mut self.connections.was_unframed),
-        )
+        let mut exchange = None;
+        let result = self.request(table, call, operation).and_then(|reply| {
+            let result = self.interpret(table, operation, &reply)?;
+            if may_have_wrong_shape(operation, &result)
+                && let Reply::Success(body) = &reply
+            {
+                let request = Template::of(table).describe(&self.placeholders(call));
+                exchange = request.map(|it| format!("`{it}` got '{}'", shown(&text_of(body))));
+            }
+            Ok(result)
+        });
+
+        let is_unframed = std::mem::take(&mut self.connections.was_unframed);
+        let mut line = outcome(result, operation.never_updates(), is_unframed);
+        // The audit reads this only if it rejects the result.
+        if let Some(exchange) = exchange {
+            line["error"] = exchange.into();
+        }
+        line
     }
 
-    /// Sends the request of an operation, and returns its result.
+    fn placeholders<'b>(&self, call: &'b Json) -> Placeholders<'b>
+    where
+        'a: 'b,
+    {
+        Placeholders {
+            call,
+            workload: self.workload,
+            variables: self.variables,
+        }
+    }
+
+    /// Sends the request of an operation, and returns its reply.
     fn request(
         &mut self,
-        operation: &OperationTable,
+        table: &OperationTable,
         call: &Json,
-        is_read: bool,
-    ) -> Result<Json, Error> {
-        let template = Template {
-            words: &operation.request,
-            headers: &operation.headers,
-            body: operation.content(),
-            is_form: !operation.form.is_nil(),
-        };
+        operation: Operation,
+    ) -> Result<Reply, Error> {
         let definite = &self.tables.client.get_ref().definite;
-        let follows = |status| may_follow(status, operation, definite, is_read);
-        let reply = self.send(&template, call, &follows);
-        reply.and_then(|reply| self.interpret(operation, reply))
+        let follows = |status| may_follow(status, table, definite, operation.never_updates());
+        self.send(&Template::of(table), call, &follows)
     }
 
     /// Sends a request, and waits for the reply. `follows` says whether to follow a redirect with some status.
@@ -211,18 +231,19 @@ impl<'a> Client<'a> {
         follows: &dyn Fn(u16) -> bool,
     ) -> Result<Reply, Error> {
         let client = self.tables.client.get_ref();
-        let placeholders = Placeholders {
-            call,
-            workload: self.workload,
-            variables: self.variables,
-        };
+        let placeholders = self.placeholders(call);
         let address = client.address().map_or("", |address| address.get_ref());
         let mut address = placeholders.fill(address).map_err(Error::Definite)?;
         // Only its own node can answer a question about the leader or the members.
         if [leader::WATCH, membership::ASK].contains(&self.workload) {
             address.truncate(address.find(',').unwrap_or(address.len()));
         }
-        if client.http.is_none() {
+        if client.tcp.is_some() {
+            let request = tcp::request(template, &placeholders, client.line_end())
+                .map_err(Error::Definite)?;
+            return self.connections.exchange(&address, &request, tcp::receive);
+        }
+        if client.redis.is_some() {
             let request = redis::request(template.words, &placeholders).map_err(Error::Definite)?;
             return self.connections.exchange(&address, &request, |stream| {
                 Ok((redis::receive(stream)?, After::StaysOpen))
@@ -274,58 +295,38 @@ impl<'a> Client<'a> {
     }
 
     /// Returns the result of an operation that got this reply.
-    fn interpret(&self, operation: &OperationTable, reply: Reply) -> Result<Json, Error> {
-        let body = match reply {
-            Reply::Success(body) => body,
-            Reply::Error { status, message } => {
-                let is_in = |errors: &[Value]| {
-                    errors.iter().any(|error| match error {
-                        Value::Text(part) => message.contains(&**part),
-                        error => status.is_some() && error.as_int() == status,
-                    })
-                };
-                let why = match status {
-                    Some(status) => format!("HTTP {status}: {}", crate::output::shown(&message)),
-                    None => crate::output::shown(&message),
-                };
-
-                return if is_in(&operation.absent) {
-                    Ok(Json::Null)
-                } else if is_in(&operation.definite)
-                    || is_in(&self.tables.client.get_ref().definite)
-                {
-                    Err(Error::Definite(why))
-                } else {
-                    Err(Error::Indeterminate(why))
-                };
-            }
-        };
-
-        let select = |path: &str| {
-            let selected = ReplyPath::parse_with_headers(path).and_then(|path| {
-                if path.is_of_headers {
-                    path.select(&json!(self.headers))
-                } else {
-                    path.select(&body)
-                }
-            });
-            selected.map_err(Error::Indeterminate)
-        };
-        if let Some(path) = &operation.ok_if {
-            let flag = select(path.get_ref())?;
-            if self.connections.was_unframed && body.is_null() {
-                return Err(Error::Indeterminate(
-                    "the reply ended after its head".to_owned(),
-                ));
-            }
-            if !is_set(&flag) {
-                return Err(Error::Definite(format!("{path} is {flag}")));
-            }
+    fn interpret(
+        &self,
+        table: &OperationTable,
+        operation: Operation,
+        reply: &Reply,
+    ) -> Result<Json, Error> {
+        if table.ok_if.is_some()
+            && self.connections.was_unframed
+            && matches!(reply, Reply::Success(Json::Null))
+        {
+            return Err(Error::Indeterminate(
+                "the reply ended after its head".to_owned(),
+            ));
         }
-        match &operation.result {
-            Some(path) => select(path.get_ref()),
-            None => select("reply"),
-        }
+
+        let classifier = Classifier {
+            client: self.tables.client.get_ref(),
+            table,
+            operation,
+            headers: &self.headers,
+            is_own_workload: self.tables.workload.contains_key(self.workload),
+        };
+        classifier.result(reply)
+    }
+}
+
+/// Returns false for the most frequent results that the audit accepts.
+fn may_have_wrong_shape(operation: Operation, result: &Json) -> bool {
+    match operation.returns {
+        Returns::Nothing | Returns::Unknown | Returns::Any => false,
+        Returns::NumberOrNull => !result.is_i64() && !result.is_null(),
+        _ => true,
     }
 }
 

@@ -16,6 +16,8 @@ use tribunal_histories::Value;
 
 use crate::config::error::{CommandLine, Text};
 use crate::config::placeholders::replace_placeholders;
+use crate::config::tables::client::OperationTable;
+use crate::output::shown;
 
 /// A request as the subject file describes it.
 pub(super) struct Template<'a> {
@@ -23,6 +25,34 @@ pub(super) struct Template<'a> {
     pub(super) headers: &'a BTreeMap<String, Text>,
     pub(super) body: &'a Value,
     pub(super) is_form: bool,
+}
+
+impl<'a> Template<'a> {
+    pub(super) fn of(operation: &'a OperationTable) -> Self {
+        Self {
+            words: &operation.request,
+            headers: &operation.headers,
+            body: operation.content(),
+            is_form: !operation.form.is_nil(),
+        }
+    }
+
+    /// Returns its words and its body, separated by spaces.
+    pub(super) fn line(&self, placeholders: &Placeholders<'_>) -> Result<String, String> {
+        let mut words = Vec::new();
+        for word in self.words.get_ref() {
+            words.push(placeholders.fill(word.get_ref())?);
+        }
+        if !self.body.is_nil() {
+            words.push(placeholders.fill_json(self.body)?.to_string());
+        }
+        Ok(words.join(" "))
+    }
+
+    /// Returns the request for a message. Headers are left out, because they may hold secrets.
+    pub(super) fn describe(&self, placeholders: &Placeholders<'_>) -> Option<String> {
+        Some(shown(&self.line(placeholders).ok()?))
+    }
 }
 
 /// The values of the placeholders for one operation.

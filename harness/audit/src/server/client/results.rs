@@ -62,7 +62,28 @@ impl WrongResult<'_> {
         sentences.push(format!(
             "No `{function}` has returned data yet; check {advice}."
         ));
+        sentences.extend(self.suggestion().filter(|_| database.is_none()));
         sentences
+    }
+
+    /// Suggests a key of the subject file that fits the result.
+    fn suggestion(&self) -> Option<String> {
+        let line: serde_json::Value = serde_json::from_str(self.line).ok()?;
+        let result = &line["value"];
+        if result.is_object() {
+            return Some("To select a field, write `result = \"reply.FIELD\"`.".to_owned());
+        }
+
+        Some(
+            if result.as_str()?.contains(|it: char| it.is_ascii_digit()) {
+                "To select a part of a text, write a pattern such as `result = 'reply ~ VALUE (.*)'`.".to_owned()
+            } else {
+                format!(
+                    "If that means that there is no value, write `absent = [{}]`.",
+                    shown(&result.to_string())
+                )
+            },
+        )
     }
 
     fn describe(&self) -> Vec<String> {
@@ -70,10 +91,14 @@ impl WrongResult<'_> {
         let function = usual_name(self.call.function);
         let result = shown(&line["value"].to_string());
         let request = shown(&codec::request(self.workload, self.call));
+        let exchange = match line["error"].as_str() {
+            Some(exchange) => format!("The request {exchange}."),
+            None => format!("The operation was {request}."),
+        };
         vec![
             format!("{} answered `{function}` with {result}", self.node),
             format!("That has the wrong shape: {}.", self.why),
-            format!("The operation was {request}."),
+            exchange,
         ]
     }
 }

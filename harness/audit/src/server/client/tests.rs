@@ -1,5 +1,7 @@
 //! Tests the built-in client against scripted servers on loopback.
 
+mod replies;
+
 use std::io::Read;
 use std::net::{TcpListener, TcpStream};
 
@@ -103,7 +105,7 @@ fn perform(file: &str, calls: &[&str], nodes: &[&Server]) -> String {
             stream.get_ref().socket().peek(&mut [0]).unwrap();
         }
         let outcome = client.perform(&serde_json::from_str(call).unwrap());
-        let detail = outcome.get("error").unwrap_or(&outcome["value"]);
+        let detail = outcome.get("value").unwrap_or(&outcome["error"]);
         format!("{} {detail}", outcome["type"].as_str().unwrap())
     });
     outcomes.collect::<Vec<_>>().join(", ")
@@ -350,7 +352,7 @@ fn errors_are_indeterminate_unless_they_are_listed() {
     fail "HTTP 503: n2 is not leader"
     info "HTTP 404: "
     info "the connection ended before the reply was complete"
-    fail "reply.swapped is false"
+    fail "reply.swapped is false: {\"swapped\":false}"
     info "the reply has no `swapped` (write `swapped?` if it may be missing): {}"
     ok 3
     ok null

@@ -35,7 +35,7 @@ use self::programs::Programs;
 pub(super) use self::programs::check_again;
 pub(super) use self::running::{dump_running, history_so_far, is_violated_so_far};
 use self::stored::JudgedFiles;
-use self::success::succeeded;
+use self::success::{Failures, succeeded};
 use super::ablation::EvidenceSource;
 use super::assertions::store;
 use super::crash::Occasion;
@@ -92,6 +92,9 @@ pub(super) fn judge(
         judge.verdict(&history, &files, output.doubts, &mut violations, stop);
     let mut evidence = judge.evidence(&files, output.excused);
     evidence.omissions.extend(output.omissions);
+    evidence
+        .omissions
+        .extend(Failures::of(plan, &history).omissions());
     judge.add_counts(&history, &verdict, &mut evidence);
     judge.count_jobs(&lines, &mut evidence);
     database::add_evidence(plan, &history, &mut evidence, stop);
@@ -293,7 +296,8 @@ impl Judge<'_> {
         }
 
         if self.plan.has_clients() {
-            let (success, warnings) = succeeded(history);
+            let (success, warnings) =
+                succeeded(history, || Failures::of(self.plan, history).example());
             if success.answer() == Answer::Valid {
                 remarks.extend(warnings);
                 parts.extend((!run.stalls.affect_clients()).then(|| self.check_recovery(history)));

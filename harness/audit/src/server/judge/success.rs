@@ -1,5 +1,7 @@
 //! Checks that operations succeeded at all. If none did, the run says nothing about the system.
 
+mod examples;
+
 use std::collections::BTreeMap;
 
 use tribunal_checkers::Verdict;
@@ -7,7 +9,9 @@ use tribunal_engine::judge::holds;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{EventRecord, History, Kind};
 
+pub(super) use self::examples::Failures;
 use crate::output::shown;
+use crate::server::client::NO_TABLE;
 
 /// The property that some operation succeeds.
 const SUCCESS: &str = "success";
@@ -25,18 +29,31 @@ fn reason(event: &EventRecord) -> String {
 }
 
 /// Judges whether any operation succeeded. Also returns warnings if few did, or if none did for a long time.
-pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
+pub(crate) fn succeeded(
+    history: &History,
+    example: impl FnOnce() -> Option<String>,
+) -> (Verdict, Vec<String>) {
     let (mut all, mut ok) = (0, 0);
     // The operations that did not succeed, by their errors.
     let mut others: BTreeMap<String, u64> = BTreeMap::new();
     // The longest period in which operations ended but none succeeded, and the length of the whole run.
     let (mut without_success_ns, mut whole_ns) = (0, 0);
-    let mut failing_since = None;
+    let (mut failing_since, mut lacking) = (None, None);
     for (index, event) in (0..history.len()).map(|index| (index, history.record(index))) {
         let began = history.pair(index).filter(|_| event.kind != Kind::Invoke);
         let Some(began) = began else {
             continue;
         };
+        // No request was sent.
+        if event
+            .error
+            .as_name()
+            .is_some_and(|it| it.starts_with(NO_TABLE))
+        {
+            lacking = Some(reason(&event));
+            continue;
+        }
+
         whole_ns = event.time_ns.unwrap_or_default();
         all += 1;
         if event.kind == Kind::Ok {
@@ -52,9 +69,13 @@ pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
 
     let failures = failures(all, all - ok, &others);
     if ok == 0 {
-        let why = match all {
-            0 => "no operation completed".to_owned(),
-            _ => format!("no operation succeeded: {failures}"),
+        let why = match (all, lacking, example()) {
+            (0, None, _) => "no operation completed".to_owned(),
+            (0, Some(lacking), _) => format!("no operation succeeded: {lacking}"),
+            (_, _, None) => format!("no operation succeeded: {failures}"),
+            (_, _, Some(example)) => {
+                format!("no operation succeeded: {failures}\nFor example, {example}")
+            }
         };
         let unknown = vec!["the behaviour of the system".to_owned()];
         return (Verdict::unknown(SUCCESS, why, unknown), Vec::new());
@@ -111,7 +132,7 @@ mod tests {
                 event
             })
         });
-        let (verdict, _) = succeeded(&history_of(events.collect()));
+        let (verdict, _) = succeeded(&history_of(events.collect()), || None);
         let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
         format!("{answer}: {sentences}")
     }

@@ -215,6 +215,12 @@ table! {
             "after the faults, no client got an answer to `{operation}`: see its errors in live/SEED/history.jsonl; only one that is declared `refusable` may fail, and another must then succeed";
         OperationNotRecovered { operation: String, node: Option<String>, error: String, #[serde(default)] has_never_worked: bool } => EveryRun, Some(Nodes),
             "`{operation}` {}", not_recovered(node.as_deref(), error, *has_never_worked);
+        OperationBroken { operation: String, example: String } => EveryRun, None,
+            "in a run, no `{operation}` succeeded: {example}";
+        RefusalNotListed { error: String, entry: String } => EveryRun, None,
+            "updates that got '{error}' have an unknown outcome: if they never take effect, add `definite = [{entry}]` to [client]";
+        AbsenceNotListed { operation: String, error: String, entry: String } => EveryRun, None,
+            "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to [operation.{operation}]";
         OperationRefused { operation: String, error: String } => EveryRun, None,
             "after the faults, `{operation}` was only refused ({error}), as it sometimes was before them";
         OperationNotRetried { operation: String, has_other_update: bool } => EveryRun, (!has_other_update).then_some(Operations),

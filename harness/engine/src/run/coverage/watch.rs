@@ -107,7 +107,9 @@ impl CoverageWatch {
         let ended = Operations::one(kind);
 
         let operations = &mut self.coverage.operations;
-        *operations.entry(open.function).or_default() += ended;
+        let so_far = operations.entry(open.function).or_default();
+        *so_far += ended;
+        let may_be_unsupported = so_far.fail == so_far.total();
         if open.is_writing_transaction {
             *operations.entry(WRITING_TRANSACTION).or_default() += ended;
         }
@@ -124,6 +126,8 @@ impl CoverageWatch {
             }
             match kind {
                 Kind::Ok => node.succeeded_us = Some(now_us),
+                // An operation that fails everywhere says nothing about this node.
+                _ if may_be_unsupported && !node.error.is_nil() => {}
                 _ => node.error.clone_from(value),
             }
         }

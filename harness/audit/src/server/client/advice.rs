@@ -1,0 +1,220 @@
+//! Explains an operation of the built-in client that did not succeed, and what to change in the subject file.
+//!
+//! For example, the error `HTTP 503: {"error":"not leader, try n2"}` suggests `definite = ["not leader"]`.
+
+use serde_json::{Value as Json, json};
+use tribunal_engine::plan::declarations::Returns;
+use tribunal_engine::plan::declarations::defaults::usual_name;
+use tribunal_histories::{EventRecord, Kind, Process};
+
+use super::classify::{ERROR_REPLY, UNACKNOWLEDGED};
+use super::conventions;
+use super::request::{Placeholders, Template};
+use super::results::shows_data;
+use crate::config::placeholders::replace_placeholders;
+use crate::config::reply::{MISSING_PART, parse_body};
+use crate::config::settings::Settings;
+use crate::config::tables::client::templates;
+use crate::output::shown;
+use crate::server::plan::Plan;
+
+/// The most words of a message that are suggested for a list.
+const WORDS_MAX: usize = 6;
+
+/// Shows the request of an operation with its error.
+pub(crate) fn exchange(plan: &Plan, event: &EventRecord, error: &str) -> String {
+    let call = json!({"f": usual_name(&event.function), "key": event.key, "value": event.value});
+    let request =
+        request(&plan.settings, plan.workload.name, &call).filter(|_| plan.uses_operation_tables());
+    format!(
+        "`{}` got '{error}'",
+        request.unwrap_or_else(|| shown(&call.to_string()))
+    )
+}
+
+/// Explains why reads keep ending with this error, if the events show that the subject file may be to blame.
+pub(crate) fn mistake_in_reads(plan: &Plan, events: &[EventRecord], error: &str) -> Option<String> {
+    let reply = QuotedReply::of(error).filter(|_| plan.uses_operation_tables())?;
+    let declared = |event: &EventRecord| plan.declarations().of(&event.function);
+    let is_read = |event: &&EventRecord| !declared(event).is_update(&event.value);
+    let has_error = |event: &&EventRecord| {
+        event
+            .error
+            .as_name()
+            .is_some_and(|it| it.starts_with(error) || shown(it) == error)
+    };
+    let successes = || {
+        events
+            .iter()
+            .filter(|it| it.kind == Kind::Ok)
+            .filter(is_read)
+    };
+
+    let failed = events.iter().rfind(has_error)?;
+    let (function, exchange) = (usual_name(&failed.function), exchange(plan, failed, error));
+    let has_data = |event: &EventRecord| {
+        event.kind == Kind::Ok && is_read(&event) && shows_data(declared(event), &event.value)
+    };
+    let mut beginning = events
+        .iter()
+        .take_while(|it| it.process != Process::Nemesis && !has_data(it));
+    let is_from_start = beginning.any(|it| has_error(&it)) && !reply.mentions_leader;
+
+    let is_missing = error.starts_with(MISSING_PART);
+    let never_works = is_from_start
+        && successes().next().is_none()
+        && events.iter().any(|it| it.kind == Kind::Ok);
+    if is_missing && !events.iter().any(has_data) || never_works {
+        let remedy = remedy(&plan.settings, function, error);
+        return Some(format!(
+            "no read has returned data: {exchange}; {remedy}, and see `tribunal logs`"
+        ));
+    }
+
+    let may_be_absent = matches!(
+        declared(failed).returns,
+        Returns::NumberOrNull | Returns::NumbersOrNull
+    );
+    let is_unlisted = plan
+        .settings
+        .tables
+        .operation
+        .get(function)?
+        .absent
+        .is_empty()
+        && !successes().any(|it| it.value.is_nil());
+    let entry = reply.absent().or_else(|| {
+        (is_missing && is_from_start).then(|| reply.entry().unwrap_or("…".to_owned()))
+    })?;
+    (may_be_absent && is_unlisted).then(|| {
+        format!(
+            "{exchange}; if that means no value, add `absent = [{entry}]` to [operation.{function}]"
+        )
+    })
+}
+
+/// Returns the request that was sent for a call. Placeholders that depend on the node stay as they are.
+fn request(settings: &Settings, workload: &str, call: &Json) -> Option<String> {
+    let table = settings.tables.operation.get(call["f"].as_str()?)?;
+    let of_call = Placeholders {
+        call,
+        workload,
+        variables: &[],
+    };
+
+    let mut variables = Vec::new();
+    for text in templates(&table.request, table.content()) {
+        let mut add = |name: &str| {
+            let name = name.split_once(" is ").map_or(name, |it| it.0);
+            if of_call.text(name).is_err() {
+                let value = settings.parameters.get(name).cloned();
+                variables.extend([
+                    name.to_owned(),
+                    value.unwrap_or_else(|| format!("{{{name}}}")),
+                ]);
+            }
+            Ok(String::new())
+        };
+        replace_placeholders(text, &mut add).ok()?;
+    }
+    Template::of(table).describe(&Placeholders {
+        call,
+        workload,
+        variables: &variables,
+    })
+}
+
+/// A server's reply, as the error of an operation quotes it.
+pub(crate) struct QuotedReply {
+    status: Option<u16>,
+    message: String,
+    /// True if it seems to send the client to another node.
+    pub(crate) mentions_leader: bool,
+}
+
+impl QuotedReply {
+    /// Returns `None` if the error is not about a reply, as after a lost connection.
+    pub(crate) fn of(error: &str) -> Option<Self> {
+        let (start, text) = error.split_once(": ").unwrap_or((error, ""));
+        let status = start
+            .strip_prefix("HTTP ")
+            .and_then(|it| it.trim_end_matches(':').parse().ok());
+        let is_quoted = [ERROR_REPLY, UNACKNOWLEDGED, MISSING_PART]
+            .iter()
+            .any(|it| start.starts_with(it));
+        // The errors of Redis begin with a word in capitals.
+        let is_of_redis = error
+            .split(' ')
+            .next()?
+            .bytes()
+            .all(|it| it.is_ascii_uppercase());
+        let text = if status.is_some() || is_quoted {
+            text
+        } else {
+            is_of_redis.then_some(error)?
+        };
+
+        // Headers may follow the body.
+        let first = serde_json::Deserializer::from_str(text)
+            .into_iter::<Json>()
+            .next();
+        let body = first
+            .and_then(Result::ok)
+            .filter(Json::is_object)
+            .unwrap_or_else(|| parse_body(text));
+        let message = conventions::error(&body)
+            .or_else(|| conventions::messages(&body).next().map(str::to_owned));
+        Some(Self {
+            status,
+            message: message.unwrap_or_default(),
+            mentions_leader: conventions::mentions_leader(&text.into()),
+        })
+    }
+
+    /// Returns an entry for a list of the subject file: the first words of the message, or else the status.
+    fn entry(&self) -> Option<String> {
+        let clause = self.message.split([',', ';', '(', '\\', '\n']).next()?;
+        let is_word = |word: &&str| {
+            word.chars()
+                .all(|it| it.is_alphabetic() || "_-:.'!".contains(it))
+        };
+        let words = Vec::from_iter(clause.split(' ').take_while(is_word).take(WORDS_MAX)).join(" ");
+        match words.trim_end_matches([' ', ':', '.']) {
+            "" => self.status.map(|it| it.to_string()),
+            words => Some(format!("\"{words}\"")),
+        }
+    }
+
+    /// Returns the entry for `definite`, unless the reply suggests that the request may still take effect.
+    pub(crate) fn definite(&self) -> Option<String> {
+        self.entry()
+            .filter(|_| !conventions::is_uncertain(&self.message))
+    }
+
+    /// Returns the entry for `absent`, if the reply seems to say that there is no value.
+    pub(crate) fn absent(&self) -> Option<String> {
+        if self.status == Some(404) {
+            return Some("404".to_owned());
+        }
+        self.entry()
+            .filter(|_| conventions::is_absence(&self.message))
+    }
+}
+
+/// Says what to change if an operation always ends with this error.
+pub(crate) fn remedy(settings: &Settings, function: &str, error: &str) -> String {
+    let table = format!("[operation.{function}]");
+    match QuotedReply::of(error) {
+        Some(_) if error.starts_with(MISSING_PART) => format!("check `request`, `result`, `ok_if` and `absent` in {table}"),
+        Some(reply) if reply.mentions_leader => "check that the nodes reach each other and elect a leader".to_owned(),
+        Some(_) if error.starts_with(UNACKNOWLEDGED) => {
+            format!("if that means success, say so in {table}, as in `ok_if = \"reply == DONE\"`; otherwise check `request`")
+        }
+        Some(_) => format!("check `request` and `body` in {table}"),
+        None if error.starts_with("reply") => format!("check `request` and `ok_if` in {table}"),
+        None if settings.tables.client.get_ref().tcp.is_some() => {
+            "check `tcp` and `line_end` in [client], and that the server ends its reply with a line break".to_owned()
+        }
+        None => format!("check the address and the protocol in [client], and `request` in {table}"),
+    }
+}
