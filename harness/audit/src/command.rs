@@ -1,6 +1,6 @@
 //! The flags that the reproduce commands of all audits share.
 
-use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::workload;
 
 use crate::Availability;
@@ -10,7 +10,7 @@ pub(crate) fn load_flags(
     options: &workload::Options,
     rate_per_s: f64,
     availability: Option<Availability>,
-    isolation: Option<&RequiredLevels>,
+    level: Option<&Promise>,
 ) -> impl Iterator<Item = String> {
     let operations = options.operations;
     let parts = [
@@ -20,7 +20,7 @@ pub(crate) fn load_flags(
         options.transactions.flags(),
         (operations < usize::MAX).then(|| format!("--ops {operations}")),
         availability.map(|availability| format!("--availability {availability}")),
-        isolation.map(|isolation| format!("--level {isolation}")),
+        level.map(|level| format!("--level {level}")),
     ];
     parts.into_iter().flatten()
 }

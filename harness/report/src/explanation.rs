@@ -6,11 +6,13 @@ use tribunal_checkers::properties::events::LogDiagram;
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::investigate::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
+use tribunal_engine::judge::level::{DIVERGENCE, STALE_READ};
+use tribunal_engine::judge::signature_of;
 use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_histories::History;
+use tribunal_histories::{History, Process};
 
 use crate::explain::{Difference, FailureSummary};
 use crate::report::Fact;
@@ -48,6 +50,8 @@ pub struct Explanation<'a> {
     pub history: &'a History,
     /// False if the history is too large to be drawn unasked.
     pub is_history_drawn: bool,
+    /// True if the failure is known to happen without faults.
+    pub needs_no_fault: bool,
     /// The verdict on it.
     pub verdict: &'a Verdict,
     /// The steps, if they are known.
@@ -112,6 +116,7 @@ impl<'a> Explanation<'a> {
             more_links: Vec::new(),
             files: Vec::new(),
             is_history_drawn: true,
+            needs_no_fault: false,
             history,
             verdict,
             story,
@@ -135,7 +140,16 @@ impl<'a> Explanation<'a> {
         explanation.id = finding.fingerprint();
         explanation.property.clone_from(&finding.run.violated);
 
-        if explanation.context.is_empty() {
+        if finding.subject.weaker_level.is_some()
+            && let Anomaly::Unconverged { is_lost, .. } = finding.anomaly
+        {
+            let violated = if is_lost {
+                "not durable"
+            } else {
+                "not convergent"
+            };
+            explanation.context = vec![violated.to_owned()];
+        } else if explanation.context.is_empty() {
             explanation
                 .context
                 .push(format!("violates {}", finding.run.violated));
@@ -148,16 +162,10 @@ impl<'a> Explanation<'a> {
             .context
             .splice(0..0, first.into_iter().flatten());
 
-        if let (Anomaly::Isolation { .. }, Some(_)) = (&finding.anomaly, &finding.artifacts.check) {
-            explanation.reasons.push(
-                "If the system promises a weaker isolation level, select it with `--level`."
-                    .to_owned(),
-            );
-            if !finding.faults().is_empty() {
-                let advice = "Commits that a fault has undone also look like this. Try `--faults none` before you lower the level.";
-                explanation.reasons.push(advice.to_owned());
-            }
-        }
+        explanation.needs_no_fault = needs_no_fault(finding);
+        explanation
+            .reasons
+            .extend(level_advice(finding).into_iter().map(str::to_owned));
         explanation.reasons.extend(replay_warning(finding));
         explanation
             .details
@@ -261,6 +269,43 @@ pub(crate) fn planted(bugs: &[PlantedBug]) -> Option<String> {
         .collect();
     let plural = if bugs.len() == 1 { "" } else { "s" };
     (!bugs.is_empty()).then(|| format!("planted bug{plural} {}", names.join(", ")))
+}
+
+fn needs_no_fault(finding: &Finding) -> bool {
+    let wrong = finding
+        .anomaly
+        .wrong_operation()
+        .and_then(|it| finding.history.pair(it));
+    let mut earlier = finding
+        .history
+        .events()
+        .iter()
+        .take(wrong.unwrap_or(usize::MAX));
+    finding.needs.as_ref().map_or_else(
+        || earlier.all(|it| it.process() != Process::Nemesis),
+        |it| it.0.is_empty(),
+    )
+}
+
+/// Returns advice for a system that may promise less than was checked.
+fn level_advice(finding: &Finding) -> Vec<&'static str> {
+    let mut advice = Vec::new();
+    let may_be_lag = signature_of(decisive(&finding.verdict))
+        .is_some_and(|it| [STALE_READ, DIVERGENCE].contains(&it));
+    if may_be_lag && finding.subject.weaker_level.is_none() && needs_no_fault(finding) {
+        advice.push("This needs no fault. If reads may be stale, use `--level stale-reads`, or begin the subject file with `level = \"stale-reads\"`. That still finds lost writes and diverging replicas.");
+    }
+
+    if let (Anomaly::Isolation { .. }, Some(_)) = (&finding.anomaly, &finding.artifacts.check) {
+        advice.push(match finding.subject.weaker_level {
+            Some(_) => "If a read may return any earlier value, use `--level stale-reads`.",
+            None => "If the system promises a weaker isolation level, select it with `--level`.",
+        });
+        if !finding.faults().is_empty() {
+            advice.push("Commits that a fault has undone also look like this. Try `--faults none` before you lower the level.");
+        }
+    }
+    advice
 }
 
 fn frequency(finding: &Finding, runs: u64) -> String {

@@ -1,9 +1,12 @@
-//! Lists the error lines that nodes have printed only under faults.
+//! Hints: the error lines that nodes have printed only under faults, and a pointer to protocol events.
 
+use tribunal_checkers::Answer;
+use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::judge::evidence::{ErrorLine, ErrorLines};
 use tribunal_engine::util::quantity::counted;
 
 use crate::explain::shortened;
+use crate::explanation::Explanation;
 use crate::report::{Fact, Report};
 
 /// The label of the facts.
@@ -15,14 +18,40 @@ const SHOWN_MAX: usize = 3;
 /// The most characters of a line.
 const LINE_MAX: usize = 200;
 
+const EVENTS: &str = "for Raft, Paxos or ZAB, one `apply` log line and an [events] pattern find more bugs: see docs/guides/consensus.md";
+
 impl Report<'_> {
+    pub(crate) fn add_hints_of_sweep(
+        &mut self,
+        conclusion: &Conclusion,
+        failures: &[Explanation<'_>],
+    ) {
+        let evidence = &conclusion.totals.evidence;
+        // The lines of such a failure may follow a fault by chance.
+        if failures.iter().any(|it| it.needs_no_fault) {
+            self.add_error_lines("error lines", &evidence.error_lines);
+        } else {
+            self.add_hints(&evidence.error_lines);
+        }
+
+        let lacks_events = evidence.events.is_none()
+            && conclusion.subjects.iter().any(|it| it.could_report_events);
+        if lacks_events && conclusion.answer() != Answer::Unknown {
+            self.add_fact("hint", EVENTS);
+        }
+    }
+
     /// Adds the lines that only faults have provoked: the most severe first, and of those the rarest.
     pub fn add_hints(&mut self, lines: &ErrorLines) {
+        self.add_error_lines("error lines seen only under faults", lines);
+    }
+
+    fn add_error_lines(&mut self, heading: &str, lines: &ErrorLines) {
         let mut lines: Vec<_> = lines.iter().filter(|it| it.only_under_faults).collect();
         lines.sort_by_key(|it| (it.severity, it.count));
         let (shown, others) = lines.split_at(lines.len().min(SHOWN_MAX));
 
-        let mut heading = "error lines seen only under faults".to_owned();
+        let mut heading = heading.to_owned();
         if !others.is_empty() {
             self.statistics
                 .push(listed(&format!("more {heading}"), others));

@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
 use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::divergence::Divergence;
@@ -144,7 +145,7 @@ impl<'a> Report<'a> {
             .get(Fault::Partition(Grudge::default()).name());
         report.add_effects(&conclusion.decision, &totals.evidence, partitions.is_some());
         report.statistics.extend(statistics::of(conclusion));
-        report.add_hints(&conclusion.totals.evidence.error_lines);
+        report.add_hints_of_sweep(conclusion, &failures);
         report.tested = statistics::tested(conclusion);
         report.checked = checked_properties(conclusion);
         report.elapsed = conclusion.elapsed;
@@ -198,19 +199,27 @@ pub fn divergence(divergence: &Divergence, advice: &str) -> Vec<Fact> {
     vec![Fact::new("difference", place), Fact::new("cause", advice)]
 }
 
-fn held(conclusion: &Conclusion) -> String {
+/// Says what holds for the histories.
+fn consistency(conclusion: &Conclusion) -> String {
     let subjects = &conclusion.subjects;
+    let weaker = subjects
+        .iter()
+        .find_map(|it| it.weaker_level.as_ref())
+        .map(Promise::claim);
     let mut checkers = conclusion.plain_checkers();
     if !checkers.is_empty()
         && subjects
             .iter()
-            .any(|it| !checkers.contains(&it.workload().model))
+            .any(|it| it.weaker_level.is_none() && !checkers.contains(&it.workload().model))
     {
         checkers.push("linearizability");
     }
 
     let (mut text, liveness) = match &checkers[..] {
-        [] => ("linearizable".to_owned(), " and live"),
+        [] => (
+            weaker.clone().unwrap_or("linearizable".to_owned()),
+            " and live",
+        ),
         checkers => (
             format!("no violation of {}", checkers.join(", ")),
             " or liveness",
@@ -219,6 +228,14 @@ fn held(conclusion: &Conclusion) -> String {
     if subjects.iter().all(|subject| subject.checks_liveness) {
         text += liveness;
     }
+    match weaker {
+        Some(claim) if !checkers.is_empty() => format!("{claim}; {text}"),
+        _ => text,
+    }
+}
+
+fn held(conclusion: &Conclusion) -> String {
+    let (subjects, mut text) = (&conclusion.subjects, consistency(conclusion));
     let coverage = conclusion.totals.evidence.events.as_deref();
     let exercised = conclusion.totals.exercised.iter();
     let kind = if subjects.iter().all(|it| it.properties.is_empty()) {

@@ -74,6 +74,7 @@ const CODECS: &[WorkloadCodec] = &[
             ("cas", Some([from, to])) => {
                 json!({"type": "cas", "key": call.key, "from": from, "to": to})
             }
+            ("final-read", _) => json!({"type": "read", "key": call.key}),
             _ => json!({"type": call.function, "key": call.key}),
         },
         result: |_, reply| read(reply, "value", ANYTHING),
@@ -161,7 +162,7 @@ impl WorkloadCodec {
             .then(|| json!({"type": "topology", "msg_id": 2, "topology": neighbours()}))
     }
 
-    /// Returns whether `--level` applies to the workload.
+    /// Returns whether the workload has transactions.
     pub fn has_isolation_levels(&self) -> bool {
         ModelTraits::of(self.workload().model).has_isolation_levels
     }
@@ -171,7 +172,7 @@ impl WorkloadCodec {
     }
 
     /// Returns the workload: what clients do, and how that is judged.
-    pub(crate) fn workload(&self) -> &'static Entry {
+    pub fn workload(&self) -> &'static Entry {
         let workload = Entry::find_for(System::Maelstrom, self.name);
         workload.expect("every codec is that of a workload")
     }

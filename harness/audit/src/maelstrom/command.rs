@@ -35,7 +35,7 @@ impl Plan {
             &self.options,
             self.rate_per_s,
             self.availability,
-            config.isolation().as_ref(),
+            config.level().as_ref(),
         ));
         parts.extend(self.world.time.flag().map(str::to_owned));
 

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::level::{self, Objects};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
 use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of};
 use tribunal_engine::run::coverage::Coverage;
@@ -13,6 +14,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{Digest, EventRecord, History, Trace};
 
 use super::cluster::Cluster;
+use super::convergence::mark_settled;
 use super::plan::Plan;
 use super::recovery;
 use super::setup::WorldSetup;
@@ -134,6 +136,7 @@ impl EndedRun {
                 evidence.counts.add(Obligation::NodeEvents { node }, 0);
             }
         }
+        level::add_evidence(&outcomes.history, &outcomes.verdict, &mut evidence);
         Observed::new(outcomes, evidence)
     }
 }
@@ -154,17 +157,24 @@ fn violation(world: &MaelstromWorld) -> Option<Verdict> {
 /// Returns the history of these events, and what is wrong with it. A violation of the protocol counts in any case.
 fn judge_events(
     setup: &WorldSetup,
-    events: Vec<EventRecord>,
+    mut events: Vec<EventRecord>,
     violation: Option<Verdict>,
     printed: &JudgedEvents,
     stop: &dyn Fn() -> bool,
 ) -> (History, Judged) {
-    let request = CheckRequest {
-        isolation: setup.config.isolation(),
-        ..CheckRequest::new(setup.codec.workload().model)
-    };
+    let model = setup.codec.workload().model;
+    if Objects::supports(model) {
+        mark_settled(&setup.config, &mut events);
+    }
+
     let history = history_of(events);
-    let mut judged = Judged::asked(None, &history, &request, stop);
+    let verdict = level::check(
+        &history,
+        &CheckRequest::new(model),
+        setup.config.level().as_ref(),
+        stop,
+    );
+    let mut judged = Judged::with_verdict(None, model, verdict);
     if let Some(violation) = violation {
         judged.parts.insert(0, violation);
         judged.violated = PROTOCOL.to_owned();

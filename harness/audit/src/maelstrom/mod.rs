@@ -17,6 +17,7 @@
 mod cluster;
 pub mod codec;
 mod command;
+mod convergence;
 mod error_code;
 mod exact;
 pub mod explore;

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::level::Objects;
 use tribunal_engine::judge::obligation::{Need, Obligation};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
@@ -99,6 +100,8 @@ pub struct Plan {
     /// The share of all operations that must succeed, if there is a demand.
     pub availability: Option<Availability>,
     pub events_max: u64,
+    /// True if a stale read is an accepted failure.
+    pub accepts_stale_reads: bool,
     /// What all runs leave out.
     pub omissions: Vec<Omission>,
     pub kept: Arc<Mutex<KeptRuns>>,
@@ -228,7 +231,19 @@ impl Plan {
             workload: workload(),
             node,
         });
-        nodes.map(|it| (it, Need::Reported)).collect()
+        let convergence = self
+            .allows_stale_reads()
+            .then_some((Obligation::Convergence, Need::Required));
+        nodes
+            .map(|it| (it, Need::Reported))
+            .chain(convergence)
+            .collect()
+    }
+
+    /// Returns whether stale reads do not fail the audit, so that only settled reads can show a loss.
+    pub(super) fn allows_stale_reads(&self) -> bool {
+        Objects::supports(self.world.codec.workload().model)
+            && (self.accepts_stale_reads || self.world.config.level().is_some())
     }
 
     /// Returns how long clients wait for an answer. As in Maelstrom, that is five seconds. For `lin-kv`, it is ten

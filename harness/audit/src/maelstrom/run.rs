@@ -12,6 +12,7 @@ use tribunal_engine::subject::Observed;
 use tribunal_histories::Value;
 
 use super::cluster::Cluster;
+use super::convergence::with_settled_reads;
 use super::judge::{EndedRun, judge};
 use super::plan::Plan;
 use super::process::NodeProcess;
@@ -93,7 +94,7 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
         &world.run_log,
         &driven,
         plan.options.concurrency,
-        cluster.steering.warm_up,
+        &cluster.steering,
         false,
     );
     if plan.world.is_stepped() {
@@ -133,6 +134,9 @@ fn workload(plan: &Plan) -> Workload {
         workload.generator = workload.generator.stagger(gap_us);
     }
 
+    if plan.allows_stale_reads() {
+        workload = with_settled_reads(workload);
+    }
     workload.final_generator = workload.final_generator.delay(LAST_GAP_US);
     if entry.settles_us > 0 {
         let settling = once(Call::new("read", Value::Nil, Value::Nil))

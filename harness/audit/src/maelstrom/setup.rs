@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_engine::judge::level::Promise;
 
 use super::codec::WorkloadCodec;
 use super::members::{Members, Node};
@@ -52,7 +52,7 @@ pub struct Config {
     pub from_zero: bool,
     #[serde(default)]
     pub edition: Edition,
-    /// The isolation levels that transactions must have.
+    /// The level to check, unless it is the model's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolation: Option<String>,
     /// True for a trace of `explore`, in which each node runs alone in virtual time.
@@ -68,7 +68,7 @@ impl Config {
         }
     }
 
-    pub(crate) fn isolation(&self) -> Option<RequiredLevels> {
+    pub(crate) fn level(&self) -> Option<Promise> {
         self.isolation.as_ref()?.parse().ok()
     }
 }

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::delta::{DeltaDebugging, groups};
 use tribunal_engine::judge::anomaly::Anomaly;
+use tribunal_engine::judge::level::convergence;
 use tribunal_engine::judge::takes_time;
 use tribunal_histories::Trace;
 use tribunal_simulator::shrink::Shrunk;
@@ -121,7 +122,10 @@ impl DeltaDebugging for AuditShrinker<'_> {
         }
 
         let (history, judged) = judge(&world, self.stop);
-        if judged.answer() != Answer::Invalid || judged.violated != self.violated {
+        if judged.answer() != Answer::Invalid
+            || judged.violated != self.violated
+            || judged.parts.iter().any(convergence::is_violated)
+        {
             return None;
         }
 

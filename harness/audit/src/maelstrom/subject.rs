@@ -8,6 +8,8 @@ use tribunal_checkers::Answer;
 use tribunal_checkers::properties::property;
 use tribunal_engine::investigate::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::level::{Promise, convergence};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::subject::steps::{Effort, Narration, Steps};
 use tribunal_engine::subject::{
@@ -29,11 +31,20 @@ impl Subject for Plan {
     fn describe(&self) -> Description {
         let affinity = self.affinity();
         let demands = self.demands();
+        let mut omissions = self.omissions.clone();
+        if self.allows_stale_reads() && affinity.clients < affinity.nodes {
+            omissions.push(Omission::ReplicasWithoutClients);
+        }
 
         Description {
             has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
             exposed_nodes: Some(affinity.nodes),
-            omissions: self.omissions.clone(),
+            omissions,
+            weaker_level: self
+                .world
+                .config
+                .level()
+                .filter(|_| self.allows_stale_reads()),
             obligations: self.obligations(),
             affinity: Some(affinity),
             setup: Some(Setup {
@@ -83,14 +94,18 @@ impl Subject for Plan {
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        let level = self.world.config.level();
         let check = HistoryCheck {
             model: self.world.codec.workload().model,
-            levels: self.world.config.isolation(),
+            levels: level.as_ref().and_then(Promise::levels),
         };
         Artifacts {
             logs: Some(self.setup(run.seed).folder).filter(|logs| logs.exists()),
             recording: None,
-            check: (run.violated != PROTOCOL && property(&run.violated).is_none()).then_some(check),
+            check: (run.violated != PROTOCOL
+                && property(&run.violated).is_none()
+                && Promise::is_shown_by_check(level.as_ref(), &run.verdict))
+            .then_some(check),
         }
     }
 }
@@ -112,6 +127,14 @@ impl Steps for Plan {
         _: Effort,
         stop: &dyn Fn() -> bool,
     ) -> Result<Option<(Trace, Shrinking)>> {
+        // Correct replicas would not converge either without some of their steps.
+        if self.allows_stale_reads()
+            && convergence::is_violated(
+                &self.in_scratch(|folder| replay(trace, folder))?.run.verdict,
+            )
+        {
+            return Ok(None);
+        }
         Ok(self
             .in_scratch(|folder| shrink(trace, folder, stop))?
             .into_result())

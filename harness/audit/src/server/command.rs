@@ -1,5 +1,6 @@
 //! The command line that reproduces a run.
 
+use tribunal_engine::judge::level::Objects;
 use tribunal_engine::plan::lineage::Lineage;
 use tribunal_engine::util::command::quoted;
 
@@ -65,8 +66,14 @@ impl Plan {
             &options,
             self.rate_per_s,
             self.availability,
-            self.isolation.as_ref(),
+            self.level.as_ref(),
         );
+        if self.level.is_none()
+            && matches!(self.settings.level(), Ok(Some(_)))
+            && Objects::supports(self.workload.model)
+        {
+            parts.push("--level linearizable".to_owned());
+        }
         // A time limit would keep a warm run from extending itself.
         let may_extend = self.search.shortens && Lineage::of(seed).warm_up().is_some();
         parts.extend(flags.filter(|it| !(may_extend && it.starts_with("--time-limit"))));

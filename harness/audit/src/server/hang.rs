@@ -44,6 +44,8 @@ pub(super) struct Stalls {
     /// True if a wait was cut short, because the run had failed already.
     pub(super) is_abandoned: bool,
     pub(super) has_own_workload: bool,
+    #[serde(default)]
+    pub(super) had_no_faults: bool,
     pub(super) client_nodes: NodeSet,
     /// The services that have exited successfully and stayed down, although they are not jobs.
     pub(super) exited: Vec<NodeId>,
@@ -96,6 +98,7 @@ impl EarlierHang {
             are_provable: true,
             is_abandoned: false,
             has_own_workload: false,
+            had_no_faults: false,
             client_nodes: self.nodes.into_iter().collect(),
             exited: self.exited,
             threads: self.threads,
@@ -113,7 +116,7 @@ fn unknown(why: String) -> Verdict {
 }
 
 /// Says which part has stalled, and for how long.
-fn headline(stall: &Stall, settings: &Settings) -> String {
+fn headline(stall: &Stall, settings: &Settings, had_no_faults: bool) -> String {
     let Work {
         part,
         nodes,
@@ -135,6 +138,8 @@ fn headline(stall: &Stall, settings: &Settings) -> String {
         .map_or(String::new(), |it| format!(" for {} s", it / 1_000_000));
     let faults = if matches!(part, Part::Quorum(_)) {
         "all other faults"
+    } else if had_no_faults {
+        "the workload"
     } else {
         "all faults"
     };
@@ -249,7 +254,7 @@ impl Stalls {
     ) -> Verdict {
         let work = &stall.work;
         let (what, advice) = (
-            headline(stall, settings),
+            headline(stall, settings, self.had_no_faults),
             advice(&work.part, self.has_own_workload),
         );
         match stall.limit_us {

@@ -11,6 +11,7 @@ use serde::Serialize;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_engine::run::assertions::AssertionKind;
@@ -399,10 +400,9 @@ impl Plan {
             }
             Control::RepeatedWrite => self.declarations().hides_duplicates,
             Control::StaleRead => {
-                let levels = self.isolation.as_ref().map(|levels| levels.all());
                 self.declarations().has_logs()
-                    || levels
-                        .is_some_and(|all| all.iter().all(|it| it.precedence == Precedence::None))
+                    || Promise::precedence(self.level.as_ref()) == Precedence::None
+                    || self.level == Some(Promise::StaleReads)
             }
             _ => false,
         }

@@ -2,6 +2,7 @@
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::investigate::regression::Regression;
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::judge::{Outcomes, violated_by};
 use tribunal_engine::plan::affinity::Affinity;
@@ -80,7 +81,9 @@ impl Subject for Plan {
             claim: (!self.has_clients()).then_some(claim),
             has_faults: !matches!(self.nemesis, Selection::None),
             exposed_nodes: Some(self.settings.exposed_nodes()),
-            omissions: self.omissions.clone(),
+            omissions: [self.omissions.clone(), self.level_omissions()].concat(),
+            weaker_level: self.level.clone().filter(|_| self.allows_stale_reads()),
+            could_report_events: self.could_report_events(),
             obligations: self.obligations(),
             declarations: self.declarations(),
             affinity: is_in_turn.then_some(Affinity {
@@ -151,6 +154,7 @@ impl Subject for Plan {
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let model = self.workload.model;
         let is_built_in = CheckerEntry::named(model).is_some()
+            && Promise::is_shown_by_check(self.level.as_ref(), &run.verdict)
             && !self.settings.tables.checker.contains_key(&run.violated)
             && matches!(Violated::named(&run.violated), Violated::Checker(_))
             && ![RESULTS, MEMBERS].contains(&&*run.violated)
@@ -162,7 +166,7 @@ impl Subject for Plan {
                 .all(|it| it != run.violated);
         let check = HistoryCheck {
             model,
-            levels: self.isolation.clone(),
+            levels: self.level.as_ref().and_then(Promise::levels),
         };
 
         Artifacts {

@@ -24,8 +24,8 @@ pub(super) struct Groups(BTreeMap<Symptom, Group>);
 #[derive(Default)]
 struct Group {
     runs: BTreeSet<Run>,
-    /// The first of them. Those that show a worse symptom than the group's come first.
-    compared: BTreeMap<(bool, Run), Outcomes>,
+    /// The first of them.
+    compared: BTreeMap<Run, Outcomes>,
 }
 
 impl Groups {
@@ -33,11 +33,9 @@ impl Groups {
         let Some(symptom) = Symptom::of_run(outcomes) else {
             return;
         };
-        let group = self.0.entry(symptom.group()).or_default();
+        let group = self.0.entry(symptom).or_default();
         group.runs.insert(run);
-        group
-            .compared
-            .insert((symptom == symptom.group(), run), outcomes.clone());
+        group.compared.insert(run, outcomes.clone());
         if group.compared.len() > COMPARED_MAX {
             group.compared.pop_last();
         }
@@ -49,6 +47,15 @@ impl Driver<'_> {
     pub(super) fn investigate_groups(&mut self) -> Result<usize> {
         let mut groups = Vec::from_iter(std::mem::take(&mut self.groups.0));
         groups.sort_by_key(|(_, group)| group.runs.first().copied());
+        // A worse symptom may explain the milder ones of its kind, so it goes before them.
+        let kinds = Vec::from_iter(groups.iter().map(|it| it.0.group()));
+        groups.sort_by_cached_key(|(it, _)| {
+            (
+                kinds.iter().position(|kind| *kind == it.group()),
+                !it.is_lasting(),
+                *it == it.group(),
+            )
+        });
 
         let mut left_out = 0;
         for (symptom, mut group) in groups {
@@ -62,14 +69,18 @@ impl Driver<'_> {
                 continue;
             }
 
-            for ((_, run), outcomes) in group.compared {
+            let mut first = None;
+            for (run, outcomes) in group.compared {
                 let index = self.assign(run.plan, outcomes)?;
                 self.found[index].finding.seeds.push(run.seed);
                 group.runs.remove(&run);
+                first.get_or_insert(index);
             }
-            let mut findings = self.found.iter_mut().map(|it| &mut it.finding);
-            if let Some(first) = findings.find(|it| it.symptom.group() == symptom) {
-                first.seeds.extend(group.runs.iter().map(|run| run.seed));
+            if let Some(index) = first {
+                self.found[index]
+                    .finding
+                    .seeds
+                    .extend(group.runs.iter().map(|run| run.seed));
             }
         }
 
@@ -85,7 +96,11 @@ impl Driver<'_> {
         let stop = || self.test.is_interrupted();
         let explains = |Found { finding, .. }: &Found| {
             let mut needs = finding.needs.iter();
+            // Only the faults that it needs can show that a loss is behind a stale read.
             finding.symptom.covers(&symptom)
+                && (finding.needs.is_some()
+                    || !finding.symptom.is_lasting()
+                    || finding.symptom.matches(&symptom))
                 && needs.all(|it| it.explain(&symptom, self.subjects[plan], (&run, None), &stop))
         };
         if let Some(index) = self.found.iter().position(explains) {

@@ -130,8 +130,8 @@ impl Kept {
         script: &Script,
         stop: &dyn Fn() -> bool,
     ) -> Option<Regression> {
-        let symptom = &entry.symptom.group();
-        if Symptom::of_run(run)?.group() != *symptom {
+        let symptom = &Symptom::of_run(run)?;
+        if !entry.symptom.matches(symptom) {
             return None;
         }
 
@@ -234,9 +234,7 @@ impl Driver<'_> {
 
         let mut finding = match Symptom::of_run(&run) {
             None => None,
-            Some(symptom)
-                if entry.accepted.is_none() && entry.symptom.group() == symptom.group() =>
-            {
+            Some(symptom) if entry.accepted.is_none() && entry.symptom.matches(&symptom) => {
                 Some(describe(entry, subject, run, stop)?)
             }
             Some(_) => {

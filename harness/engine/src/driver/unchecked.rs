@@ -5,6 +5,7 @@ use tribunal_checkers::transactions::level::Isolation;
 use super::fit::{Obstacle, SubjectFile};
 use crate::investigate::regression::{Checks, Regression, as_stored, assertion_named};
 use crate::judge::Outcomes;
+use crate::judge::level::{Promise, STALE_READ};
 use crate::judge::obligation::Obligation;
 use crate::judge::violated::Violated;
 use crate::subject::{Description, Subject};
@@ -36,6 +37,9 @@ pub(super) fn unchecked(
             )
         }
         _ if checks.decided.contains(property) => {
+            if description.weaker_level.is_some() && entry.symptom.detail == STALE_READ {
+                return Some(Obstacle::NotSelected("--level linearizable".to_owned()));
+            }
             let level = unchecked_level(entry, subject, run)?;
             return Some(Obstacle::NotSelected(format!("--level {level}")));
         }
@@ -63,6 +67,9 @@ fn was_counted(property: &str, subject: &Description, checks: &Checks) -> bool {
 /// Returns the isolation level that an entry violates, unless the subject is held to one that implies it.
 fn unchecked_level(entry: &Regression, subject: &dyn Subject, run: &Outcomes) -> Option<Isolation> {
     let broken: Isolation = entry.symptom.detail.strip_prefix("not ")?.parse().ok()?;
+    if subject.describe().weaker_level == Some(Promise::StaleReads) {
+        return Some(broken);
+    }
     let levels = subject.artifacts(run).check?.levels?;
     (!levels.all().iter().any(|it| it.implies(broken))).then_some(broken)
 }

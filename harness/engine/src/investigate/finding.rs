@@ -62,10 +62,7 @@ impl Finding {
             return fingerprint(self.subject.name, &self.run.violated);
         }
         let needs = String::from_iter(self.needs.iter().map(Needs::to_string));
-        fingerprint(
-            self.subject.name,
-            &format!("{}{needs}", self.symptom.group()),
-        )
+        fingerprint(self.subject.name, &format!("{}{needs}", self.symptom))
     }
 
     /// Returns the faults in the smallest failing run.

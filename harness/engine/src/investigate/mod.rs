@@ -189,6 +189,9 @@ impl Investigator<'_> {
             self.progress,
         );
         if let Some((run, shrinking)) = shrunk.smaller {
+            if let Some(worse) = Symptom::of_run(&run).filter(Symptom::is_lasting) {
+                finding.symptom = worse;
+            }
             (finding.history, finding.verdict) = (run.history, run.verdict);
             finding.shrinking = Some(shrinking);
         }

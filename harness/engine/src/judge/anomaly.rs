@@ -13,9 +13,10 @@ use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::verdict::{Counterexample, Dependency, Judgement};
 use tribunal_histories::{History, NodeId, Value};
 
-use crate::judge::LIVENESS;
 use crate::judge::culprits::{culprits, wrong_answer};
 use crate::judge::incident::Incident;
+use crate::judge::level::{DIVERGENCE, INCONSISTENT, LOST_WRITE};
+use crate::judge::{LIVENESS, signature_of};
 
 /// The most operations of a counterexample whose sources are looked up.
 const OBSERVERS_MAX: usize = 8;
@@ -36,6 +37,13 @@ pub enum Anomaly {
         read: usize,
         /// The write.
         write: usize,
+    },
+    /// Replicas have lost an update or differ, by more than lag can explain. The verdict has the sentences.
+    Unconverged {
+        /// The wrong read.
+        read: usize,
+        /// True if all replicas lack an acknowledged update.
+        is_lost: bool,
     },
     /// A read contradicts one that had completed before it began.
     ContradictoryReads {
@@ -121,9 +129,14 @@ impl Anomaly {
                 property: verdict.checker.clone(),
                 nodes: nodes.clone(),
             }),
-            Counterexample::Core(core) => {
-                reads::missed_write(history, core).or_else(|| reads::unwritten(history, core))
-            }
+            Counterexample::Core(core) => match signature_of(verdict) {
+                Some(kind @ (LOST_WRITE | DIVERGENCE)) => Some(Self::Unconverged {
+                    read: core.impossible,
+                    is_lost: kind == LOST_WRITE,
+                }),
+                Some(INCONSISTENT) => None,
+                _ => reads::missed_write(history, core).or_else(|| reads::unwritten(history, core)),
+            },
             Counterexample::Transactions { broken, cycles, .. } => Some(Self::Isolation {
                 level: *broken,
                 cycle: if let [cycle] = &cycles[..] {
@@ -201,7 +214,8 @@ impl Anomaly {
     pub fn kind(&self) -> &'static str {
         match self {
             Self::StaleRead { .. } => "stale-read",
-            Self::LostWrite { .. } => "lost-write",
+            Self::LostWrite { .. } | Self::Unconverged { is_lost: true, .. } => "lost-write",
+            Self::Unconverged { .. } => "divergence",
             Self::ContradictoryReads { .. } => "contradictory-reads",
             Self::UnwrittenValue { .. } => "unwritten-value",
             Self::LostElements { .. } => "lost-elements",
@@ -220,6 +234,7 @@ impl Anomaly {
         match self {
             Self::StaleRead { read, .. }
             | Self::LostWrite { read, .. }
+            | Self::Unconverged { read, .. }
             | Self::ContradictoryReads { read, .. }
             | Self::UnwrittenValue { read, .. }
             | Self::LostElements { read, .. }
@@ -243,7 +258,11 @@ pub fn involved(history: &History, verdict: &Verdict) -> Vec<usize> {
     if let Some(incident) = Incident::of(verdict) {
         return incident.operations.into_iter().take(1).collect();
     }
-    if !verdict.parts.is_empty() {
+    if verdict
+        .parts
+        .iter()
+        .any(|it| it.answer() == verdict.answer())
+    {
         let mut parts = verdict.parts.iter().map(|part| involved(history, part));
         return parts
             .find(|operations| !operations.is_empty())

@@ -8,6 +8,8 @@ pub mod culprits;
 mod events;
 pub mod evidence;
 pub mod incident;
+#[doc(hidden)]
+pub mod level;
 pub mod obligation;
 pub mod outcomes;
 pub mod violated;

@@ -152,14 +152,20 @@ impl Judged {
         stop: &dyn Fn() -> bool,
     ) -> Self {
         let model = &*request.checker;
+        let verdict = check_history(history, request, stop).unwrap_or_else(|error| {
+            Verdict::unknown(model, error.to_string(), vec!["the whole history".into()])
+        });
+        Self::with_verdict(monitor, model, verdict)
+    }
+
+    /// Judges the cluster properties, and adds the verdict of a model on the clients' history.
+    #[doc(hidden)]
+    pub fn with_verdict(monitor: Option<&Monitor>, model: &str, verdict: Verdict) -> Self {
         let Self {
             mut parts,
             mut violated,
         } = Self::of_cluster(monitor);
 
-        let verdict = check_history(history, request, stop).unwrap_or_else(|error| {
-            Verdict::unknown(model, error.to_string(), vec!["the whole history".into()])
-        });
         // A violated cluster property explains why clients saw something wrong, so it is the better name for the
         // failure.
         if verdict.answer() == Answer::Invalid && violated.is_empty() {

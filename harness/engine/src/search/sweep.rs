@@ -434,6 +434,10 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
             && let Some(ended) = order.next()
         {
             if is_cut_short(shared, &ended) {
+                // Its history so far was checked and stored, and there may be no other.
+                if let (0, Ok(run)) = (totals.runs, &ended.outcomes) {
+                    totals.operations += run.operations;
+                }
                 continue;
             }
 

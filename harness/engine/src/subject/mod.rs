@@ -25,6 +25,7 @@ pub use self::scripted::{Attempt, Scripted};
 pub use self::setup::Setup;
 use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
+use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
@@ -182,6 +183,10 @@ pub struct Description {
     pub checks_liveness: bool,
     /// What a valid verdict claims, if the clients' history is not checked.
     pub claim: Option<&'static str>,
+    /// The level that is checked instead of linearizability.
+    pub weaker_level: Option<Promise>,
+    /// True if the nodes look like the replicas of a log, so that protocol events would check more.
+    pub could_report_events: bool,
     /// What the runs must show in addition to the `demands`.
     pub obligations: Vec<(Obligation, Need)>,
     /// Probes that some run must hit, but only in a sweep of thousands of runs.
@@ -217,6 +222,8 @@ impl Description {
             properties: &[],
             checks_liveness: false,
             claim: None,
+            weaker_level: None,
+            could_report_events: false,
             obligations: Vec::new(),
             rare_probes: &[],
             requires_coverage: false,

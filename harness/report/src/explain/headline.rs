@@ -155,6 +155,7 @@ fn sentence(history: &History, anomaly: &Anomaly, checker: &str) -> Option<Strin
             format!("{checker}: it saw only one side of {}", request(transfer)?)
         }
         Anomaly::Isolation { cycle, .. } => of_cycle(cycle)?,
+        Anomaly::Unconverged { .. } => checker.to_owned(),
         Anomaly::Stuck { .. } | Anomaly::Property { .. } | Anomaly::Contradiction { .. } => {
             return None;
         }

@@ -10,6 +10,7 @@ mod interrupted;
 mod jobs;
 mod kept;
 mod laws;
+mod levels;
 mod machine;
 mod mapping;
 mod members;

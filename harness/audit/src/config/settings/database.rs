@@ -30,7 +30,7 @@ impl Settings {
             .then(|| self.fill_parameters(url).unwrap_or_else(|_| url.clone()))
     }
 
-    fn fill_parameters(&self, text: &str) -> Result<String, String> {
+    pub(crate) fn fill_parameters(&self, text: &str) -> Result<String, String> {
         replace_placeholders(text, &mut |name| {
             let value = self.parameters.get(name).cloned();
             value.ok_or_else(|| format!("{{{name}}} is not in [parameters]"))

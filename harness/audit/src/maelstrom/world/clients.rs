@@ -1,6 +1,7 @@
 //! Clients: their operations become messages, and the answers end their operations.
 
 use tribunal_engine::plan::declarations::Effect;
+use tribunal_engine::plan::declarations::defaults::FINAL_READ;
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::run::system::Completion;
 use tribunal_histories::{Kind, NodeId, Value};
@@ -146,7 +147,7 @@ pub(in super::super) fn read_reply(
     let is_first = edition == Edition::First;
     let is_read = is_idempotent(codec, call);
     // A search has so few operations that a stale read usually finds no key at all.
-    if (is_first || setup.config.explored)
+    if (is_first || setup.config.explored || call.function == FINAL_READ)
         && is_read
         && code == KEY_DOES_NOT_EXIST
         && codec.name == "lin-kv"

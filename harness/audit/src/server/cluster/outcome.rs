@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::judge::level::convergence;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::choices::unrestricted_seed;
 use tribunal_engine::run::coverage::Coverage;
@@ -34,7 +35,7 @@ impl Cluster {
             ),
             driven,
             plan.threads(),
-            self.steering.warm_up,
+            &self.steering,
             self.nodes.starts_synced(),
         );
     }
@@ -101,6 +102,9 @@ impl Cluster {
         // The faults of the last probes stay in the history only if they may explain a failure.
         let took_us = run.log.now_ns.unwrap_or_default() / 1_000;
         let mut events = run.log.into_parts().0;
+        for (position, node) in self.recovered.settled {
+            convergence::mark(&mut events[position], &run.plan.settings.label(node));
+        }
         let unchecked = events.split_off(self.recovered.checked_events.unwrap_or(events.len()));
         if !stalls.stalls.is_empty() || run.is_over.load(Ordering::Relaxed) || run.failure.is_some()
         {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::seq;
+use tribunal_engine::plan::workload::witnesses::with_witnesses;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
@@ -39,7 +40,10 @@ impl Cluster {
             Some(cluster) => cluster,
             None => Self::start(plan, seed, stop).map_err(failed)?,
         };
-        let (workload, listing) = cluster.prepare_workload()?;
+        let (mut workload, listing) = cluster.prepare_workload()?;
+        if plan.has_witnesses() {
+            workload.generator = with_witnesses(workload.generator);
+        }
         let setup_us = cluster.run.now_us();
         cluster.begin();
 

@@ -3,6 +3,7 @@
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::conclude::ledger::replicas;
 use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::level;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::workload::large_values::has_large_value;
@@ -40,6 +41,10 @@ impl Judge<'_> {
         // A count of 0 would add an obligation, which only the plan should do here.
         for (obligation, count) in shown.into_iter().filter(|it| it.1 > 0) {
             evidence.counts.add(obligation, count);
+        }
+
+        if self.plan.allows_stale_reads() {
+            level::add_evidence(history, verdict, evidence);
         }
 
         // No plan can know which groups print events.

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, history_of, holds};
+use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
@@ -417,7 +417,11 @@ impl Judge<'_> {
         let model = self.plan.workload.model;
         let request = programs::request(self.plan);
         let mut judged = match CheckerEntry::named(model) {
-            Some(_) => Judged::asked(monitor, history, &request, stop),
+            Some(_) => Judged::with_verdict(
+                monitor,
+                model,
+                level::check(history, &request, self.plan.level.as_ref(), stop),
+            ),
             // The user's own model or checkers judge the history.
             None => Judged::of_cluster(monitor),
         };

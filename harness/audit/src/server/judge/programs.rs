@@ -5,7 +5,8 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tribunal_checkers::{CheckRequest, Verdict, check_history};
+use tribunal_checkers::{CheckRequest, CheckerEntry, Verdict};
+use tribunal_engine::judge::level::{self, Promise};
 use tribunal_histories::History;
 
 use crate::config::error::{CommandLine, Text};
@@ -28,7 +29,7 @@ pub(super) struct Programs<'a> {
 
 pub(super) fn request(plan: &Plan) -> CheckRequest {
     CheckRequest {
-        isolation: plan.isolation.clone(),
+        isolation: plan.level.as_ref().and_then(Promise::levels),
         limits: plan.limits,
         initial: plan.lagging_bank(),
         ..CheckRequest::new(plan.workload.model)
@@ -57,8 +58,8 @@ pub(crate) fn check_again(
     };
     match programs.check(history, &|name| name == checker, stop).pop() {
         Some((_, verdict)) => Some(verdict),
-        None => check_history(history, &request(plan), stop)
-            .ok()
+        None => CheckerEntry::named(plan.workload.model)
+            .map(|_| level::check(history, &request(plan), plan.level.as_ref(), stop))
             .filter(|it| it.checker == checker),
     }
 }
@@ -102,12 +103,8 @@ impl Programs<'_> {
         command: &CommandLine,
         log: &str,
     ) -> Result<ProgramStart, String> {
-        let command = command
-            .get_ref()
-            .iter()
-            .map(|text| self.filled(owner, text));
         Ok(ProgramStart {
-            command: command.collect::<Result<_, _>>()?,
+            command: self.vars(owner).fill_command(command.get_ref())?,
             environment: BTreeMap::new(),
             owner: None,
             processes: Processes::new(false),
@@ -125,7 +122,11 @@ impl Programs<'_> {
         owner: Option<ProcessOwner>,
         text: &Text,
     ) -> Result<String, String> {
-        let vars = TemplateVars {
+        self.vars(owner).fill(text.get_ref())
+    }
+
+    fn vars(&self, owner: Option<ProcessOwner>) -> TemplateVars<'_> {
+        TemplateVars {
             members: Default::default(),
             owner,
             seed: self.seed,
@@ -133,7 +134,6 @@ impl Programs<'_> {
             folder: &self.folder,
             settings: &self.plan.settings,
             addresses: self.addresses,
-        };
-        vars.fill(text.get_ref())
+        }
     }
 }

@@ -39,7 +39,7 @@ impl Judge<'_> {
             return holds(LIVENESS, text, 1);
         }
         let unknown = vec!["whether the system recovers".to_owned()];
-        let why = "no operation succeeded after all faults had ended; if recovery takes longer, raise faults.recovery_ms";
+        let why = "no operation succeeded at the end of the run; if recovery takes longer, raise faults.recovery_ms";
         Verdict::unknown(LIVENESS, why, unknown)
     }
 }

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Component, Path};
 use std::time::Instant;
 
+use tribunal_checkers::Answer;
 use tribunal_checkers::properties::events::{EventChecker, EventReader, ReplicaPosition};
-use tribunal_checkers::{Answer, check_history};
-use tribunal_engine::judge::history_of;
+use tribunal_engine::judge::{history_of, level};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_histories::{EventRecord, History, NodeId};
 
@@ -59,8 +59,8 @@ pub(crate) fn is_violated_so_far(plan: &Plan, events: &[EventRecord], lines: &[L
     let mut request = request(plan);
     request.limits.states_max = request.limits.states_max.min(STATES_MAX);
     !ModelTraits::of(plan.workload.model).accumulates
-        && check_history(&history, &request, &|| false)
-            .is_ok_and(|it| it.answer() == Answer::Invalid)
+        && level::check(&history, &request, plan.level.as_ref(), &|| false).answer()
+            == Answer::Invalid
 }
 
 /// Dumps copies of the files of running nodes, and returns how far each has come. A dump that fails shows nothing.

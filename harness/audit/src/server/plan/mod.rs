@@ -1,6 +1,7 @@
 //! The plan of runs against a subject that a file describes.
 
 mod database;
+mod level;
 mod obligations;
 mod pace;
 mod seeds;
@@ -17,9 +18,9 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_checkers::Limits;
-use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{
     Capability, Family, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection,
@@ -82,7 +83,8 @@ pub struct Plan {
     /// The additional capabilities of the nemesis.
     pub claimed: BTreeSet<Capability>,
     pub availability: Option<Availability>,
-    pub isolation: Option<RequiredLevels>,
+    /// The level to check, unless it is the model's default.
+    pub level: Option<Promise>,
     /// The level that the transactions of the built-in SQL client request.
     pub sql_isolation: Option<SqlIsolation>,
     /// The folder for the nodes' data and all logs, with a subfolder for each seed.
@@ -92,6 +94,8 @@ pub struct Plan {
     pub without_evidence: Option<EvidenceSource>,
     /// True if a failure may be excused, so that a run must go on after it.
     pub has_accepted_failures: bool,
+    /// True if one of those failures is a stale read.
+    pub accepts_stale_reads: bool,
     /// The cluster of the first run, which is started before anything else.
     pub first: FirstCluster,
     /// What all runs leave out.

@@ -55,6 +55,7 @@ impl Plan {
         let (tables, workload) = (&self.settings.tables, || self.workload.name.to_owned());
 
         let mut all = vec![Obligation::FinalOperations];
+        all.extend(self.allows_stale_reads().then_some(Obligation::Convergence));
         let spares = self.settings.first_spares();
         for node in self
             .client_nodes()

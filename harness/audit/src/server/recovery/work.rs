@@ -16,6 +16,8 @@ pub(crate) enum Part {
     FinalOperation(String),
     /// The elements that a node's reads lack.
     Elements,
+    /// The values on which replicas must agree.
+    Values,
     /// A kind of operation.
     Operation(String),
     Key(String),
@@ -41,6 +43,7 @@ impl Part {
             Self::FinalReads => "failed every final read".to_owned(),
             Self::FinalOperation(name) | Self::Operation(name) => format!("completed no `{name}`"),
             Self::Elements => "lacked elements".to_owned(),
+            Self::Values => "did not converge".to_owned(),
             Self::Key(key) => format!("completed no update of key {key}"),
             Self::Replica(None) => "did not catch up".to_owned(),
             Self::Replica(Some(group)) => format!("did not catch up in group {group}"),
@@ -58,7 +61,9 @@ impl Part {
     /// Returns the text that tells its failures from those of other parts. Regression files store it.
     fn signature(&self) -> Option<String> {
         let text = match self {
-            Self::FinalReads | Self::Elements | Self::Jobs | Self::Checker(_) => return None,
+            Self::FinalReads | Self::Elements | Self::Values | Self::Jobs | Self::Checker(_) => {
+                return None;
+            }
             Self::Operation(name) => name,
             Self::FinalOperation(_) => "stuck final operation",
             Self::Key(_) => "stuck key",

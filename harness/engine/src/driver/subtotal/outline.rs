@@ -5,6 +5,7 @@ use tribunal_checkers::properties::property;
 
 use crate::judge::Outcomes;
 use crate::judge::evidence::Omission;
+use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::nemesis::FamilyOutline;
 use crate::plan::workload::{Entry, System, USUAL};
@@ -25,6 +26,7 @@ pub(super) struct Outline {
     exposed_nodes: Option<usize>,
     properties: Vec<&'static str>,
     claim: Option<&'static str>,
+    weaker_level: Option<Promise>,
     rare_probes: Vec<&'static str>,
     requires_coverage: bool,
     can_warm_up: bool,
@@ -61,6 +63,7 @@ impl Outline {
             exposed_nodes: subject.exposed_nodes,
             properties: subject.properties.iter().map(|it| it.id).collect(),
             claim: subject.claim,
+            weaker_level: subject.weaker_level,
             rare_probes: subject.rare_probes.to_vec(),
             requires_coverage: subject.requires_coverage,
             can_warm_up: subject.can_warm_up,
@@ -76,6 +79,7 @@ impl Outline {
             exposed_nodes: self.exposed_nodes,
             properties: Vec::from_iter(self.properties.into_iter().filter_map(property)).leak(),
             claim: self.claim,
+            weaker_level: self.weaker_level,
             rare_probes: self.rare_probes.leak(),
             requires_coverage: self.requires_coverage,
             can_warm_up: self.can_warm_up,

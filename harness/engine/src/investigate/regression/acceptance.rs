@@ -6,6 +6,7 @@
 use super::Regression;
 use super::needs::{Injected, Needs};
 use super::rerun::Rerun;
+use crate::judge::level::{INCONSISTENT, STALE_READ};
 use crate::plan::script::{Layout, Script};
 use crate::subject::Repeat;
 
@@ -17,6 +18,23 @@ pub(super) struct Acceptance<'a> {
 }
 
 impl Regression {
+    /// Returns whether it accepts stale reads but not lost data, so that runs must tell the two apart.
+    pub fn accepts_stale_reads(&self) -> bool {
+        self.accepted.is_some()
+            && [STALE_READ, INCONSISTENT].contains(&&*self.symptom.detail)
+            && !self.is_unnamed_loss()
+    }
+
+    /// Returns whether it is a loss of data under the unspecific symptom that earlier releases gave it.
+    fn is_unnamed_loss(&self) -> bool {
+        self.symptom.detail == INCONSISTENT
+            && self
+                .needs
+                .iter()
+                .chain(&self.faults)
+                .any(Needs::can_destroy_data)
+    }
+
     /// Returns the kinds of faults that may cause this failure: those that it needs, or else all that its run had.
     /// `layout` stands in for the groups that the entry does not name.
     fn causes(&self, layout: &Layout) -> Needs {
@@ -50,10 +68,10 @@ impl<'a> Acceptance<'a> {
             damage_max: 0,
         };
         let (mut all_causes, mut needs_faults, mut is_shrunk) = (Needs::default(), true, true);
-        for entry in accepted
-            .iter()
-            .filter(|it| it.symptom.covers(rerun.symptom))
-        {
+        for entry in accepted.iter().filter(|it| {
+            it.symptom.covers(rerun.symptom)
+                || it.is_unnamed_loss() && it.symptom.matches(rerun.symptom)
+        }) {
             let causes = entry.causes(layout);
             let times = if entry.needs.is_some() || causes.0.is_empty() {
                 injected.times(&causes)

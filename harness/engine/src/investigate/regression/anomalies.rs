@@ -14,7 +14,8 @@ use super::symptom::{Symptom, parts};
 use crate::judge::anomaly::decisive;
 use crate::judge::culprits::{culprits, wrong_answer};
 use crate::judge::incident::Incident;
-use crate::judge::{Outcomes, history_of};
+use crate::judge::level::{STALE_READ, convergence};
+use crate::judge::{Outcomes, history_of, holds, signature_of};
 use crate::subject::Subject;
 
 /// The most times that one checker judges one run.
@@ -167,6 +168,16 @@ impl<'a> Anomalies<'a> {
             self.events = history.records().collect();
         }
 
+        if convergence::is_violated(&self.last) {
+            let settled = history
+                .operations()
+                .filter(|it| it.key == wrong.key && convergence::node_of(history, it).is_some());
+            return settled
+                .filter(|it| self.make_indeterminate(it.invoked))
+                .count()
+                > 0;
+        }
+
         let is_collection = matches!(
             history.value(wrong.output),
             Value::List(_) | Value::Set(_) | Value::Map(_)
@@ -277,7 +288,10 @@ impl Iterator for Anomalies<'_> {
     type Item = Verdict;
 
     fn next(&mut self) -> Option<Verdict> {
-        if self.checks > 0 {
+        if self.checks > 0 && signature_of(decisive(&self.last)) == Some(STALE_READ) {
+            // This signature says that the history has no other anomaly.
+            self.last = holds(&self.last.checker, "linearizable apart from stale reads", 1);
+        } else if self.checks > 0 {
             if self.checks == CHECKS_MAX || (self.stop)() || !self.remove_counterexample() {
                 return None;
             }

@@ -128,6 +128,13 @@ impl<'a> Injected<'a> {
 }
 
 impl Needs {
+    /// Returns whether any of these faults does more than delay messages or nodes.
+    pub(super) fn can_destroy_data(&self) -> bool {
+        self.0
+            .iter()
+            .any(|it| ![DELAY_CAUSE, "clock"].contains(&split(it).0))
+    }
+
     fn has(&self, kind: &str, group: Option<&str>) -> bool {
         self.0.iter().any(|need| is_met(need, kind, group))
     }

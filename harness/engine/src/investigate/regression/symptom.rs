@@ -15,11 +15,9 @@ use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::judge::anomaly::{Anomaly, decisive};
-use crate::judge::{Outcomes, SIGNATURE, violated_by};
+use crate::judge::level::{DIVERGENCE, INCONSISTENT, LOST_WRITE, STALE_READ};
+use crate::judge::{Outcomes, SIGNATURE, signature_of, violated_by};
 use crate::plan::declarations::{Effect, effect_of};
-
-const LOST: &str = "lost write";
-const STALE: &str = "stale or inconsistent result";
 
 /// The words around the group in a signature. A symptom keeps no punctuation.
 const AROUND_GROUP: (&str, &str) = ("in ", " group ");
@@ -111,7 +109,15 @@ impl Symptom {
                 let kinds = kinds.iter().filter(|it| !it.0.is_empty()).map(|it| it.1);
                 Some(Vec::from_iter(kinds).join(" and ") + " elements")
             }
-            _ => Some(of_result(history, &Anomaly::of(history, verdict)?).to_owned()),
+            _ => {
+                let detail = match (signature_of(verdict), Anomaly::of(history, verdict)?) {
+                    (None, anomaly) | (_, anomaly @ Anomaly::LostWrite { .. }) => {
+                        of_result(history, &anomaly)
+                    }
+                    (Some(signature), _) => signature,
+                };
+                Some(detail.to_owned())
+            }
         };
         Some(Self {
             property: property_of(part),
@@ -119,25 +125,38 @@ impl Symptom {
         })
     }
 
-    /// Returns the symptom under which runs are grouped. A lost write looks stale if it is overwritten soon enough.
+    /// Returns the mildest symptom that the same bug may have. A lost write looks stale if it is overwritten soon enough.
     #[must_use]
     pub fn group(&self) -> Self {
-        let detail = if self.detail == LOST {
-            STALE
-        } else {
-            &self.detail
-        };
+        let is_worse = self.is_lasting() || self.detail == INCONSISTENT;
         Self {
             property: self.property.clone(),
-            detail: detail.to_owned(),
+            detail: if is_worse { STALE_READ } else { &self.detail }.to_owned(),
         }
+    }
+
+    /// Returns whether this is a lost write or a divergence.
+    pub(crate) fn is_lasting(&self) -> bool {
+        [LOST_WRITE, DIVERGENCE].contains(&&*self.detail)
+    }
+
+    /// Returns whether two symptoms are of the same failure. An unspecific one matches all of its group.
+    pub fn matches(&self, other: &Self) -> bool {
+        self == other
+            || self.group() == other.group()
+                && [self, other].iter().any(|it| it.detail == INCONSISTENT)
+    }
+
+    /// Returns whether this is the same symptom as another, or a worse one of its group.
+    pub(crate) fn is_at_least(&self, other: &Self) -> bool {
+        self == other || self.group() == *other || self.is_lasting() && self.matches(other)
     }
 
     /// Returns whether a bug with this symptom explains another. A stale read never explains a lost write.
     pub fn covers(&self, other: &Self) -> bool {
         let is_narrower =
             self.property == other.property && at_one_node(&self.detail) == other.detail;
-        self == other || is_narrower || self.group() == *other || self.lacks_group_of(other)
+        self.is_at_least(other) || is_narrower || self.lacks_group_of(other)
     }
 
     /// Returns whether another symptom only adds [its group](in_group), which earlier releases did not record.
@@ -165,7 +184,7 @@ fn of_result(history: &History, anomaly: &Anomaly) -> &'static str {
         .wrong_operation()
         .and_then(|it| history.operation(it))
     else {
-        return STALE;
+        return INCONSISTENT;
     };
     let (input, output) = (history.value(wrong.input), history.value(wrong.output));
     let observed = match (input.as_items(), output.as_items()) {
@@ -199,8 +218,8 @@ fn of_result(history: &History, anomaly: &Anomaly) -> &'static str {
         _ if observed.iter().any(has_failed) => "failed write took effect",
         Anomaly::UnwrittenValue { .. } => "unwritten value",
         // A shrunk run ends with its wrong read, which then always looks final.
-        Anomaly::LostWrite { .. } if history.operations().any(is_later_read) => LOST,
-        _ => STALE,
+        Anomaly::LostWrite { .. } if history.operations().any(is_later_read) => LOST_WRITE,
+        _ => INCONSISTENT,
     }
 }
 

@@ -167,3 +167,16 @@ fn a_stale_read_does_not_cover_a_lost_write() {
     let lost = entry(ENTRY).symptom;
     assert!(lost.covers(&lost.group()) && !lost.group().covers(&lost));
 }
+
+#[test]
+fn the_unspecific_symptom_of_earlier_releases_matches_each_of_its_kinds() {
+    let named = |detail| entry(&ENTRY.replace("lost write", detail)).symptom;
+    let kinds = ["stale read", "lost write", "divergence"].map(named);
+    let earlier = named("stale or inconsistent result");
+
+    for kind in &kinds {
+        assert!(earlier.matches(kind));
+        assert_eq!(earlier.covers(kind), *kind == kinds[0]);
+        assert_eq!(kinds.iter().filter(|it| it.matches(kind)).count(), 1);
+    }
+}

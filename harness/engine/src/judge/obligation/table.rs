@@ -61,7 +61,9 @@ table! {
         Node { workload: String, node: NodeId } => EveryRun, Some(Nodes),
             "no client of {names} completed an operation: raise --time-limit, --rate or --ops";
         FinalOperations => SomeRun, Some(Nodes),
-            "no operation succeeded after the faults: give the workload more operations, or final ones";
+            "no operation succeeded at the end of a run: give the workload more operations, or final ones";
+        Convergence => SomeRun, Some(Nodes),
+            "reads may be stale, but no run compared the replicas at its end, so lost writes could go unnoticed: see the logs";
         AfterRestart { any_of: Vec<String> } => SomeRun, Some(Nodes),
             "no {names} succeeded at a node after its restart: see the logs, or raise --time-limit";
         ExitStatus { node: String } => SomeRun, Some(Nodes),
@@ -203,6 +205,14 @@ table! {
             "crashes, partitions and power failures: they need a subject file that starts the database";
         OnlyTotalChecked => EveryRun, None,
             "lost transfers: replicas may lag, so only the total and the signs of balances were checked";
+        OverwrittenLosses => EveryRun, None,
+            "a lost write that is overwritten later looks like a stale read: the workloads kv and append tell them apart";
+        ReplicasWithoutClients => EveryRun, Some(Nodes),
+            "replicas without a client were not compared: raise --clients";
+        KeyNotCompared { key: String } => EveryRun, Some(Nodes),
+            "no replica answered the last read of key {key}, so its value may be lost: see the logs";
+        DeletesNotOrdered => EveryRun, None,
+            "in a run, the level was checked without deletes and the reads that may have seen them: the workload register has none";
         OptionUnused { option: String, why: String } => EveryRun, None,
             "`{option}` had no effect: {why}";
 
@@ -212,7 +222,7 @@ table! {
             "the workload's program was stopped after {}: any final operations must come before that", counted(*read as u64, "line");
         // `function` is set if it failed at all nodes.
         FinalOperationFailed { operation: String, function: Option<String> } => EveryRun, Some(Nodes),
-            "after the faults, no client got an answer to `{operation}`: see its errors in live/SEED/history.jsonl; only one that is declared `refusable` may fail, and another must then succeed";
+            "at the end of a run, no client got an answer to `{operation}`: `tribunal logs` shows its errors; only one that is declared `refusable` may fail, and another must then succeed";
         OperationNotRecovered { operation: String, node: Option<String>, error: String, #[serde(default)] has_never_worked: bool } => EveryRun, Some(Nodes),
             "`{operation}` {}", not_recovered(node.as_deref(), error, *has_never_worked);
         OperationBroken { operation: String, example: String } => EveryRun, None,
@@ -222,17 +232,17 @@ table! {
         AbsenceNotListed { operation: String, error: String, entry: String } => EveryRun, None,
             "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to [operation.{operation}]";
         OperationRefused { operation: String, error: String } => EveryRun, None,
-            "after the faults, `{operation}` was only refused ({error}), as it sometimes was before them";
+            "at the end of a run, `{operation}` was only refused ({error}), as it sometimes was before";
         OperationNotRetried { operation: String, has_other_update: bool } => EveryRun, (!has_other_update).then_some(Operations),
-            "no `{operation}` was left to try after the faults: if the workload is your own, list more of them";
+            "no `{operation}` was left to try at the end of a run: if the workload is your own, list more of them";
         KeyNotRetried { key: String } => EveryRun, Some(Operations),
-            "an update of key {key} failed after the faults, and the workload had no other: if it is your own, list more";
+            "an update of key {key} failed at the end of a run, and the workload had no other: if it is your own, list more";
         ReplicaBehind { node: String } => EveryRun, None,
             "{node} stayed a few entries behind in a group that got no new ones";
         QuorumUnconfirmed { absent: String } => EveryRun, Some(Nodes),
             "after the faults, no update succeeded without {absent}, so a follower may be stuck: if any minority may be down, say so with down_max in [faults]";
         WorkerIdle { node: String } => EveryRun, None,
-            "{node} finished no job after the faults of a run, but other workers left none waiting: see its log";
+            "{node} finished no job at the end of a run, but other workers left none waiting: see its log";
         LockNotRetaken { property: String } => EveryRun, None,
             "in a run, nobody took “{property}” at the end, so it may be stuck: see the logs";
         HolderIdle { node: String, property: String } => EveryRun, None,

@@ -23,6 +23,8 @@ mod registers;
 mod services;
 pub mod transactions;
 mod transfers;
+#[doc(hidden)]
+pub mod witnesses;
 
 use tribunal_histories::{EventRecord, Kind, Process, SortedSet, Value};
 

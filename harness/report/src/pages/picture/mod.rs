@@ -58,7 +58,11 @@ impl<'a> JudgedHistory<'a> {
     /// Returns the history of a run, with the part of the verdict whose counterexample consists of clients' operations,
     /// if there is one.
     pub fn of_run(name: &'a str, history: &'a History, verdict: &'a Verdict) -> Option<Self> {
-        if !verdict.parts.is_empty() {
+        if verdict
+            .parts
+            .iter()
+            .any(|it| it.answer() == verdict.answer())
+        {
             let mut parts = verdict.parts.iter();
             return parts.find_map(|part| Self::of_run(name, history, part));
         }

@@ -6,6 +6,8 @@ use tribunal_audit::timeline;
 use tribunal_audit::world::{self, JudgedRun, Likeness};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::fingerprint;
+use tribunal_engine::investigate::regression::{Symptom, file};
+use tribunal_engine::judge::Outcomes;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::command;
@@ -57,6 +59,7 @@ fn of_world<'a>(
                 kept(entry.write(&stored.join(REPLAYED)));
             }
             if source != folder {
+                failure.context.extend(compared(source, outcomes));
                 let path = command::quoted(&stored.to_string_lossy());
                 failure.links.push(Fact::new(
                     "keep",
@@ -79,6 +82,19 @@ fn of_world<'a>(
         );
     }
     report
+}
+
+/// Says whether a run has the same failure as the one that is stored in a folder.
+fn compared(folder: &Path, run: &Outcomes) -> Option<String> {
+    let recorded = file::read(&folder.join(REGRESSION_FILE))
+        .ok()?
+        .pop()?
+        .symptom;
+    Some(if recorded.matches(&Symptom::of_run(run)?) {
+        "the same symptom as before".to_owned()
+    } else {
+        format!("another failure (before: {recorded})")
+    })
 }
 
 /// Repeats a run of an audit in virtual time with other parameters, and keeps its logs.

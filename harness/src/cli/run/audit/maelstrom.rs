@@ -368,7 +368,11 @@ impl Args {
             distribution: self.latency_dist,
         };
 
-        let isolation = &self.load.level;
+        let codecs = self
+            .workload
+            .iter()
+            .filter_map(|name| WorkloadCodec::find(name.trim()).ok());
+        let all = Vec::from_iter(codecs.map(WorkloadCodec::workload));
         let rate_per_s = self.rate.unwrap_or(if has_steps { 50.0 } else { 20.0 });
         let (rate, time_limit) = (rate_per_s as u32, self.time_limit(clock)?);
         let load = self.load.options(clock, members.count, rate, time_limit);
@@ -383,6 +387,13 @@ impl Args {
                 // Operations of unknown outcome make the search for an order exponential, and serve no other purpose.
                 options.processes = defaults.processes;
             }
+            let mut omissions = Vec::from_iter(clock.fallback());
+            let level = super::level::checked(
+                self.load.level.as_ref(),
+                codec.workload(),
+                &all,
+                &mut omissions,
+            )?;
             let config = Config {
                 command: self.command(),
                 workload: codec.name.to_owned(),
@@ -392,10 +403,7 @@ impl Args {
                 from_zero: members.from_zero,
                 edition: Edition::LATEST,
                 explored: false,
-                isolation: isolation
-                    .as_ref()
-                    .filter(|_| codec.has_isolation_levels())
-                    .map(ToString::to_string),
+                isolation: level.map(|it| it.to_string()),
             };
             let mut world = WorldSetup::new(config, codec, directory.to_owned());
             world.time = clock.time();
@@ -407,7 +415,8 @@ impl Args {
                 nemesis: self.faults.clone(),
                 fault_every_us: self.fault_interval.map(microseconds),
                 latency,
-                omissions: Vec::from_iter(clock.fallback()),
+                omissions,
+                accepts_stale_reads: self.load.accepts_stale_reads,
                 availability: self.load.availability,
                 events_max: self.max_events,
                 kept: Arc::default(),

@@ -2,6 +2,7 @@
 
 mod clock;
 pub(crate) mod file;
+mod level;
 pub(crate) mod maelstrom;
 mod plan;
 
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 use tribunal_audit::Availability;
 use tribunal_audit::maelstrom::Members;
-use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::workload::{self, TransactionShape};
 
 use self::clock::Clock;
@@ -107,16 +108,23 @@ pub(crate) struct LoadArgs {
     #[arg(long, value_name = "FRACTION", env = "TRIBUNAL_AVAILABILITY")]
     availability: Option<Availability>,
 
-    /// Isolation levels to check, separated by commas; see `tribunal list levels` [default: strict-serializable]
+    /// Consistency to check: linearizable, sequential, stale-reads, or isolation levels [default: the strongest]
     ///
-    /// The prefix strong-session- also requires session order, and strong- requires real-time order.
+    /// With stale-reads, updates must be linearizable, none may be lost, and replicas must converge. Isolation levels are
+    /// separated by commas; see `tribunal list levels`. The prefix strong-session- also requires session order, and
+    /// strong- requires real-time order.
     #[arg(
         long,
         alias = "consistency-models",
         value_name = "LEVEL",
         env = "TRIBUNAL_LEVEL"
     )]
-    level: Option<RequiredLevels>,
+    level: Option<Promise>,
+
+    /// Set from the regression file, which worlds do not read.
+    #[arg(skip)]
+    #[serde(default)]
+    accepts_stale_reads: bool,
 }
 
 impl LoadArgs {

@@ -6,16 +6,17 @@
 //!
 //! Worlds store their plan, so a new field needs `#[serde(default)]` unless it is optional.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_audit::world::{InnerRun, legacy};
+use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::run::coverage::Topic;
 
 use super::{Clients, file, maelstrom};
 use crate::cli::plan::command_line::CommandLine;
-use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs};
+use crate::cli::{AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs};
 
 #[derive(Clone, Debug, clap::Subcommand, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -125,8 +126,15 @@ impl AuditPlan {
         }
 
         let mut plan = self.clone();
-        if let Self::File(args) = &mut plan {
-            args.note_accepted_failures();
+        match &mut plan {
+            Self::File(args) => args.note_accepted_failures(),
+            Self::Maelstrom(args) => {
+                args.load.accepts_stale_reads = Regressions::accept_any(
+                    &args.answer,
+                    Path::new(""),
+                    Regression::accepts_stale_reads,
+                );
+            }
         }
         let serialized = plan.for_worlds().into_json(&resolved.command)?;
         match plan {

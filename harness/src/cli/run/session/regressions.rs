@@ -104,13 +104,21 @@ impl Regressions {
     }
 
     /// Returns whether that file has an accepted failure of any test.
-    pub(crate) fn accept_any(answer: &AnswerArgs, folder: &Path) -> bool {
+    pub(crate) fn accept_any(
+        answer: &AnswerArgs,
+        folder: &Path,
+        is_wanted: fn(&Regression) -> bool,
+    ) -> bool {
         let path = answer
             .regressions
             .file
             .clone()
             .unwrap_or(folder.join(file::NAME));
-        file::read(&path).is_ok_and(|entries| entries.iter().any(|it| it.accepted.is_some()))
+        file::read(&path).is_ok_and(|entries| {
+            entries
+                .iter()
+                .any(|it| it.accepted.is_some() && is_wanted(it))
+        })
     }
 
     /// Takes over the entries of subject files that no longer exist, because the one in `folder` may be their new name.

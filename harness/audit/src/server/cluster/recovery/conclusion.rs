@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
-use tribunal_engine::plan::nemesis::Fault;
+use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 use tribunal_virtual_time::threads;
@@ -187,6 +187,7 @@ impl Cluster {
             stalls,
             are_provable: can_prove_stall(run),
             is_abandoned: run.recovery.is_abandoned,
+            had_no_faults: matches!(run.plan.nemesis, Selection::None),
             has_own_workload: run.plan.has_own_workload(),
             client_nodes: self.clients.client_nodes(run).into_iter().collect(),
             exited: nodes.ids().filter(has_exited).collect(),

@@ -11,6 +11,7 @@
 mod background;
 mod cas;
 mod conclusion;
+mod convergence;
 mod eventually;
 mod finals;
 mod followers;
@@ -24,7 +25,7 @@ use std::ops::Range;
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::{Call, Generator, scripted, sleep};
 use tribunal_engine::run::system::drive::{Driven, Driver, End};
-use tribunal_histories::{Kind, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet};
 use tribunal_virtual_time::threads::ThreadState;
 
 use self::finals::reads_first;
@@ -52,6 +53,8 @@ pub(super) struct Recovered {
     /// The events of the first final operations, and the time by which probes have delayed them.
     pub(super) finals: Range<usize>,
     pub(super) finals_delay_us: u64,
+    /// The completions of the settled reads, each with its node.
+    pub(super) settled: Vec<(usize, NodeId)>,
     /// The number of events that the checkers get, if there are later ones.
     pub(super) checked_events: Option<usize>,
     /// The completed waits for checkers with `eventually_ms`, by their names.
@@ -102,11 +105,16 @@ impl<'a> Recovery<'a> {
     pub(super) fn run(&mut self, finals: Box<dyn Generator>) -> Driven {
         let plan = &self.cluster.run.plan;
         if self.is_running() && plan.without_evidence != Some(EvidenceSource::FinalOperations) {
+            let finals = patience::until_hopeless(&self.cluster.run, finals);
             if embedded::host().is_some() || reads_first(plan, self.listing) {
                 self.read(finals);
+                self.await_convergence();
                 self.probe();
                 self.read_again();
             } else {
+                if plan.allows_stale_reads() {
+                    self.await_convergence();
+                }
                 self.probe();
                 self.read(finals);
             }

@@ -1,8 +1,10 @@
 //! Decides how long a run waits after its faults, and when it need not wait at all.
 
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, LazyLock};
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::plan::generator::{Context, Generator, Next, Update};
 
 use crate::Time;
 use crate::server::cluster::context::RunContext;
@@ -72,6 +74,45 @@ pub(crate) fn should_give_up(run: &mut RunContext, nodes: &mut Nodes) -> bool {
         || !std::mem::replace(&mut run.recovery.was_checked, true)
             && is_violated_so_far(&run.plan, run.log.events(), &nodes.lines(run));
     run.recovery.is_abandoned
+}
+
+/// Ends the final operations early if they take long, and the run was invalid before them. At a node that hangs, their
+/// retries alone would take minutes.
+pub(super) fn until_hopeless(run: &RunContext, finals: Box<dyn Generator>) -> Box<dyn Generator> {
+    if run.plan.has_accepted_failures || run.plan.trial.is_some() {
+        return finals;
+    }
+
+    let (plan, events) = (run.plan.clone(), run.log.events().to_vec());
+    Box::new(UntilHopeless {
+        finals,
+        check_at_us: run.now_us() + plan.settings.tables.faults.settle_us() + CHECK_AFTER_US,
+        is_invalid: Arc::new(LazyLock::new(Box::new(move || {
+            is_violated_so_far(&plan, &events, &[])
+        }))),
+    })
+}
+
+type LazyCheck = LazyLock<bool, Box<dyn FnOnce() -> bool + Send>>;
+
+#[derive(Clone)]
+struct UntilHopeless {
+    finals: Box<dyn Generator>,
+    check_at_us: u64,
+    is_invalid: Arc<LazyCheck>,
+}
+
+impl Generator for UntilHopeless {
+    fn op(&mut self, context: &mut Context) -> Next {
+        if context.time_us >= self.check_at_us && **self.is_invalid {
+            return Next::Done;
+        }
+        self.finals.op(context)
+    }
+
+    fn update(&mut self, context: &mut Context, event: &Update<'_>) {
+        self.finals.update(context, event);
+    }
 }
 
 /// Waits until all nodes are healthy after the last fault. Returns the failure of a health check, if clients should

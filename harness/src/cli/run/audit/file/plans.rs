@@ -10,8 +10,9 @@ use tribunal_audit::server::{
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, parse_faults,
     prepare,
 };
-use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_checkers::transactions::level::Precedence;
 use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::plan::workload;
@@ -22,6 +23,7 @@ use tribunal_report::progress::note;
 use super::{Args, database};
 use crate::cli::Failure;
 use crate::cli::run::audit::clock::Clock;
+use crate::cli::run::audit::level;
 
 /// The default number of clients of a small cluster in virtual time. Races inside a server need more than two.
 const CLIENTS_MIN: usize = 6;
@@ -387,20 +389,13 @@ impl Args {
             names => names.iter().map(|name| name.trim()).collect(),
         };
 
-        let uses_level = |name: &str| {
-            settings
-                .workload(name)
-                .is_ok_and(|it| ModelTraits::of(it.model).has_isolation_levels)
-                || self.isolation.is_none() && settings.has_open_isolation(name)
-        };
-        if self.load.level.is_some() && !names.iter().copied().any(uses_level) {
-            omissions.push(unused("--level", "it needs a workload of transactions"));
-        }
+        let all = Vec::from_iter(names.iter().filter_map(|name| settings.workload(name).ok()));
 
         let options = self.options(audit, clock);
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
             let (options, rate_per_s) = self.load_of(settings, workload, options);
+            let mut omissions = omissions.clone();
             let plan = Plan {
                 settings: settings.clone(),
                 workload,
@@ -416,7 +411,7 @@ impl Args {
                 repeated: faults.repeated.clone(),
                 claimed: claimed.clone(),
                 availability: self.load.availability,
-                isolation: self.levels(workload),
+                level: self.level(settings, workload, &all, &mut omissions)?,
                 sql_isolation: settings
                     .sql_isolation(workload.name, self.isolation, self.isolation_of_level)
                     .map_err(Failure::usage)?,
@@ -430,7 +425,8 @@ impl Args {
                 without_evidence: self.without_evidence,
                 has_accepted_failures: self.has_accepted_failures,
                 first: Default::default(),
-                omissions: omissions.clone(),
+                accepts_stale_reads: self.load.accepts_stale_reads,
+                omissions,
                 trial: None,
             };
             plan.check_faults().map_err(Failure::usage)?;
@@ -470,15 +466,32 @@ impl Args {
         (options, rate.into())
     }
 
-    /// Returns the isolation levels to check, if the flags choose any for a workload.
-    fn levels(&self, workload: &workload::Entry) -> Option<RequiredLevels> {
-        if !ModelTraits::of(workload.model).has_isolation_levels {
-            return None;
-        }
-        self.load
+    /// Returns the level that one of `all` workloads checks, if the flags or the file choose one.
+    fn level(
+        &self,
+        settings: &Settings,
+        workload: &workload::Entry,
+        all: &[&workload::Entry],
+        omissions: &mut Vec<Omission>,
+    ) -> Result<Option<Promise>, Failure> {
+        let mut level = self
+            .load
             .level
             .clone()
-            .or_else(|| self.isolation?.keywords().parse().ok())
+            .or(settings.level().map_err(Failure::usage)?);
+        if ModelTraits::of(workload.model).has_isolation_levels {
+            level = level.or_else(|| self.isolation?.keywords().parse().ok());
+        } else if self.isolation.is_none()
+            && self.isolation_of_level.is_some()
+            && settings.has_open_isolation(workload.name)
+        {
+            // The flag chooses the level that SQL transactions request. Only `sequential` and its like relax the check.
+            level = level.filter(|it| {
+                Promise::precedence(Some(it)) == Precedence::Session
+                    && it.for_model(workload.model).is_ok()
+            });
+        }
+        level::checked(level.as_ref(), workload, all, omissions)
     }
 
     /// Returns the options that all workloads share.

@@ -9,6 +9,7 @@ use tribunal_audit::server::{IMPLICIT_PROPERTIES, Plan, inside};
 use tribunal_audit::world::{FirstRun, InnerRun, as_search, in_virtual_time, limit_jobs};
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
+use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::{Subject, erased};
@@ -139,8 +140,11 @@ impl Args {
     /// Records whether any failure is accepted. The audit itself reports a file that cannot be read.
     pub(crate) fn note_accepted_failures(&mut self) {
         let folder = self.file.parent().filter(|_| self.file.is_file());
-        self.has_accepted_failures =
-            Regressions::accept_any(&self.answer, folder.unwrap_or(Path::new("")));
+        let accept_any = |is_wanted| {
+            Regressions::accept_any(&self.answer, folder.unwrap_or(Path::new("")), is_wanted)
+        };
+        self.has_accepted_failures = accept_any(|_| true);
+        self.load.accepts_stale_reads = accept_any(Regression::accepts_stale_reads);
     }
 
     /// Reads the kept failures, which are beside the subject file, or in the working directory for a built-in server.
