@@ -49,6 +49,9 @@ use crate::util::log::NEMESIS;
 /// The lower limit of the time scale in which the length of a run is measured.
 const LENGTH_UNIT_MIN_US: u64 = 230_000;
 
+/// The number of concurrent operations at a node in a rotation without long bursts. Each needs a client to start.
+const SHORT_BURST: usize = 6;
+
 /// The time from the last round of a rotation to the end of its run.
 const AFTER_ROTATION_US: u64 = 10_000;
 
@@ -63,6 +66,7 @@ const SPEED_UP_MAX: u64 = 6;
 
 /// The shares of runs that have each of these traits.
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
+const LONG_BURSTS_PPM: u32 = 400_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
 
 /// The waits of nodes that the extensions of a run may cost, which take a second or two of CPU time. Every second such
@@ -354,6 +358,9 @@ impl WarmRun {
 
         if !is_heavy && faults.nodes > 1 && rng.chance(SPARE_CLIENTS_PPM) {
             self.roles.reserve_spares(&self.options.clients);
+        }
+        if !rng.fork(0).chance(LONG_BURSTS_PPM) {
+            load.placement.threads.truncate(SHORT_BURST * faults.nodes);
         }
     }
 

@@ -24,8 +24,8 @@ impl Topology {
                 &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE,
             ],
             Self::Replicas => &[
-                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &CRASHES, &ROTATION, &ROTATION,
-                &ROTATION, &MIXED, &ROTATION, &RACE, &ROTATION, &ROTATION, &MIXED, &TIMERS,
+                &ROTATION, &ROTATION, &ROTATION, &RACE, &ROTATION, &MIXED, &ROTATION, &CRASHES,
+                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &ROTATION, &ROTATION, &TIMERS,
             ],
             Self::Tasks => &[
                 &CHAINS,
@@ -157,7 +157,7 @@ pub(super) const CLOCK_JUMP_PPM: u32 = 750_000;
 pub(super) const SMALL_JUMPS_PPM: u32 = 666_000;
 pub(super) const NO_UPGRADE_PPM: u32 = 333_000;
 /// The share of rotations with only one or two families, and no restart.
-pub(super) const NARROW_PPM: u32 = 300_000;
+pub(super) const NARROW_PPM: u32 = 250_000;
 
 /// Each outage is timed by the one before it.
 const CHAINS: FaultProfile = FaultProfile {
@@ -232,7 +232,7 @@ const ROTATION: FaultProfile = FaultProfile {
 const SIMPLE: FaultProfile = FaultProfile {
     name: Technique::Simple,
     lanes: &[(&[LEADER_OUTAGES], ALWAYS)],
-    length: 6,
+    length: 4,
     slow_network_ppm: 0,
     ..ROTATION
 };

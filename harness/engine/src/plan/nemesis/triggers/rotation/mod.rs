@@ -27,7 +27,7 @@ use crate::plan::nemesis::fault::Fault;
 use crate::util::log::NEMESIS;
 
 /// The number of rounds in a warm run.
-const ROUNDS: usize = 24;
+const ROUNDS: usize = 32;
 
 /// The lanes of the two triggers, after those of any profile.
 const MESSAGE_LANE: usize = 16;
@@ -94,6 +94,8 @@ pub(crate) struct Rotation {
     probes: usize,
     /// The nodes of the majority that have not got the current update yet.
     untried: NodeSet,
+    /// The nodes at which a read has failed since the last probe.
+    unread: NodeSet,
     /// The size of a burst that waits until some node accepts updates.
     burst: u64,
     is_insisting: bool,
@@ -162,6 +164,8 @@ impl Rotation {
         self.answering = self.answering.or(answered);
         if is_ok && is_update {
             self.served_round = self.rounds.len();
+        } else if !is_ok && !is_update {
+            self.unread = self.unread.or(node.into_iter().collect());
         }
 
         let is_at_majority = node.is_none_or(|it| self.majority.contains(it));
@@ -206,11 +210,7 @@ impl Rotation {
         let limit_us = match round.ending {
             _ if must_serve => stall_us,
             Ending::Time(length_us) => length_us,
-            Ending::Messages(_) | Ending::NewMessages(_)
-                if self.served_round == self.rounds.len() =>
-            {
-                scale_us / 2
-            }
+            Ending::Messages(_) if self.served_round == self.rounds.len() => scale_us / 2,
             _ => self.slowest_us.clamp(ROUND_SCALES * scale_us, stall_us),
         };
         let is_healed = round.away.is_empty();
@@ -244,12 +244,15 @@ impl Rotation {
     /// Repeats the requests for which the round waits.
     fn probe(&mut self, at_us: u64, scale_us: u64) {
         let waited_us = at_us - self.since_us;
-        self.probe_us = at_us + (waited_us / 4).min(PROBE_GAP_MAX_US).max(scale_us / 3);
+        self.probe_us = at_us + (waited_us / 4).min(PROBE_GAP_MAX_US).max(scale_us / 2);
         self.probes += 1;
 
         if let Phase::ReadBack(waiting) = self.phase {
             self.request(at_us, waiting.iter(), 0);
         } else {
+            // A node that was down or had no leader has yet to show what it knows.
+            let unread = std::mem::take(&mut self.unread).and(self.majority);
+            self.request(at_us, unread.iter(), 0);
             self.untried = self.majority;
             self.update(at_us, 1);
         }
@@ -291,7 +294,7 @@ impl Rotation {
         };
 
         match (call.lane, round.ending, round.aimed_crash) {
-            (MESSAGE_LANE, Ending::Messages(_) | Ending::NewMessages(_), _) => {
+            (MESSAGE_LANE, Ending::Messages(_), _) => {
                 self.next_round(context.time_us, None, run, context)
             }
             (DISK_LANE, _, Some(loss)) => {
@@ -359,7 +362,12 @@ impl Rotation {
 
         // A node that refuses updates would waste a whole burst.
         self.burst = if self.has_refusals { round.updates } else { 0 };
-        self.request(at_us + DELAY_US, members.iter(), 0);
+        let readers = if round.has_pause() {
+            self.majority
+        } else {
+            members
+        };
+        self.request(at_us + DELAY_US, readers.iter(), 0);
         self.update(
             at_us + DELAY_US,
             if self.has_refusals { 1 } else { round.updates },
@@ -404,23 +412,16 @@ fn triggers_of(round: &RotationRound, scale_us: u64) -> Vec<CallTrigger> {
         thread_us,
         connection_us: 0,
     };
-    let message = |silence_us, ordinal| {
-        trigger(
-            MESSAGE_LANE,
-            CallFilter::Nth {
-                sites: Sites::PEER,
-                silence_us,
-                ordinal,
-            },
-            0,
-        )
-    };
 
-    let mut triggers = match round.ending {
-        Ending::Messages(count) => vec![message(0, count)],
-        Ending::NewMessages(count) => vec![message(scale_us / 4, count)],
-        _ => Vec::new(),
-    };
+    let mut triggers = Vec::new();
+    if let Ending::Messages(ordinal) = round.ending {
+        let filter = CallFilter::Nth {
+            sites: Sites::PEER,
+            silence_us: 0,
+            ordinal,
+        };
+        triggers.push(trigger(MESSAGE_LANE, filter, 0));
+    }
     if round.aimed_crash.is_some() {
         let filter = CallFilter::Rare {
             sites: Sites::DISK,

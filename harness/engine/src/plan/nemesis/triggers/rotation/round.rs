@@ -15,7 +15,7 @@ use crate::plan::nemesis::triggers::fault_types::{FaultType, Kind};
 /// The chances that the minority is cut off in one direction only, is also paused, or is also down.
 const ONE_WAY_PPM: u32 = 150_000;
 const PAUSE_PPM: u32 = 150_000;
-const KILL_PPM: u32 = 50_000;
+const KILL_PPM: u32 = 30_000;
 
 /// The chance that its clocks jump, and the largest jump in time scales.
 const JUMP_PPM: u32 = 500_000;
@@ -25,12 +25,12 @@ const JUMP_SCALES: u64 = 16;
 const RESET_PPM: u32 = 500_000;
 
 /// The chances that a node of both majorities crashes, and that any node crashes at a rare call of its disk.
-const CRASH_PPM: u32 = 100_000;
+const CRASH_PPM: u32 = 80_000;
 const AIMED_CRASH_PPM: u32 = 200_000;
 
 /// The chances of an operator's action, and of a fault of another kind.
 const OPERATOR_PPM: u32 = 300_000;
-const OTHER_PPM: u32 = 60_000;
+const OTHER_PPM: u32 = 40_000;
 
 /// The most times that one of the user's faults is repeated in a round.
 const REPEATS_MAX: u64 = 3;
@@ -40,9 +40,8 @@ const STRANDED_PPM: u32 = 300_000;
 const BURST_PPM: u32 = 200_000;
 const BURST: (u64, u64) = (4, 40);
 
-/// The most messages after which a round ends early, counting all of them or only those of a new kind.
+/// The most messages after which a round ends early.
 const MESSAGES_MAX: u64 = 14;
-const NEW_MESSAGES_MAX: u64 = 7;
 
 /// One step of a rotation.
 #[doc(hidden)]
@@ -69,8 +68,6 @@ pub struct RotationRound {
 pub enum Ending {
     /// It sends a message after this many others.
     Messages(u64),
-    /// The same, counting only the kinds of messages that their senders have not sent for a while.
-    NewMessages(u64),
     /// This many microseconds have passed.
     Time(u64),
     /// Any update succeeds.
@@ -237,6 +234,12 @@ impl RotationRound {
             .any(|it| matches!(it.1, Fault::Partition(_)))
     }
 
+    pub(super) fn has_pause(&self) -> bool {
+        self.faults
+            .iter()
+            .any(|it| matches!(it.1, Fault::Pause { .. }))
+    }
+
     /// Returns whether the minority can still disturb the majority, or hear it.
     pub(super) fn is_one_way(&self) -> bool {
         self.faults.iter().any(|it| matches!(&it.1, Fault::Partition(grudge) if grudge.links().any(|(at, from)| !grudge.drops(from, at))))
@@ -254,11 +257,7 @@ fn draw_updates(run: &mut Shared) -> u64 {
 fn draw_ending(run: &mut Shared) -> Ending {
     let rng = &mut run.rng;
     let early = if run.allowed.has_aimed {
-        let endings = [
-            Ending::Messages(rng.below(MESSAGES_MAX)),
-            Ending::NewMessages(rng.below(NEW_MESSAGES_MAX)),
-        ];
-        *rng.pick(&endings)
+        Ending::Messages(rng.below(MESSAGES_MAX))
     } else {
         Ending::Time(log_uniform(rng, SHORTEST_US, run.lengths.scale_us))
     };
