@@ -1,4 +1,4 @@
-//! Adds up where the processor time of an audit in virtual time has gone.
+//! Adds up where the processor time of an audit in virtual time has gone, and estimates that of a run.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,9 +6,11 @@ use std::fs;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use tribunal_engine::plan::script::Script;
 use tribunal_virtual_time::cpu::{self, Consumer};
 use tribunal_virtual_time::hosts::NOWHERE;
 
+use super::recipe::Recipe;
 use crate::platform::hosts::node_on;
 
 /// The unit of the times in `/proc/PID/stat`.
@@ -16,6 +18,12 @@ const TICK_MS: u64 = 10;
 
 /// The position of the first time in that file, after the program's name.
 const FIRST_TIME: usize = 11;
+
+/// The cost of starting a world and judging it, in system calls.
+const WORK_PER_RUN: u64 = 3_000;
+
+/// The percentage of a shared beginning that snapshots save on average.
+const SAVED_PERCENT: u64 = 75;
 
 static JUDGES_MS: AtomicU64 = AtomicU64::new(0);
 
@@ -71,4 +79,14 @@ pub fn cpu_times() -> Vec<(&'static str, Duration)> {
     let mut parts = Vec::from_iter(parts);
     parts.sort_by_key(|(_, time)| Reverse(*time));
     parts
+}
+
+/// Estimates the cost of a finished run of a script, in system calls. It must not depend on which snapshots existed.
+pub(super) fn work(recipe: &Recipe, script: Option<&Script>) -> u64 {
+    let operations = |script: Option<&Script>| script.map_or(0, |it| it.operations.len() as u64);
+    let shared = operations(recipe.script.as_ref().filter(|it| it.continues.is_some()));
+    let saved_percent = SAVED_PERCENT * shared / operations(script).max(1);
+
+    let calls = recipe.outcome.as_ref().map_or(0, |it| it.calls);
+    WORK_PER_RUN + calls * (100 - saved_percent) / 100
 }

@@ -6,6 +6,7 @@
 //! `BUILD_NUMBER=00`, and is identical unless a program uses the value.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -20,10 +21,26 @@ enum Recorded {
     Length(usize),
 }
 
+/// The variables of a recorded run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Environment(BTreeMap<String, Recorded>);
+pub struct Environment(BTreeMap<String, Recorded>);
+
+static ADOPTED: OnceLock<Environment> = OnceLock::new();
+
+/// Returns the variables for a new world, given those of this process.
+pub(super) fn for_new_world(current: Variables) -> Variables {
+    ADOPTED
+        .get()
+        .map(|it| it.restore(&current))
+        .unwrap_or(current)
+}
 
 impl Environment {
+    /// Gives these variables to all later worlds of this process, instead of its own.
+    pub fn adopt(self) {
+        ADOPTED.get_or_init(|| self);
+    }
+
     pub(super) fn record(variables: Variables) -> Self {
         let record = |(name, value): (String, String)| {
             let is_public = is_recorded(&name);

@@ -17,6 +17,7 @@ mod outcomes;
 mod processes;
 mod recipe;
 mod replay;
+mod rounds;
 mod script;
 pub(crate) mod snapshots;
 mod spool;
@@ -37,7 +38,7 @@ use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::lineage::Lineage;
-use tribunal_engine::plan::nemesis::{Fault, Timers};
+use tribunal_engine::plan::nemesis::{Fault, RoundScript, Timers};
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::subject::{
@@ -49,6 +50,7 @@ use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
 pub use cpu::cpu_times;
+pub use environment::Environment;
 pub(crate) use inner::is_warm;
 pub use inner::{INNER_RUN, InnerRun, JudgedApart};
 pub use inspect::{Inspected, Progress, Request, inspect};
@@ -60,6 +62,7 @@ pub(crate) use recipe::environment;
 pub use recipe::{RecordedAudit, probe_here, recorded_audit, recorded_world};
 use replay::replay_command;
 pub use replay::{Likeness, replay, replay_with, timeline};
+pub(crate) use rounds::is_steered;
 pub(crate) use script::{
     add_scripted_faults, as_scripted, given_script, is_script_due, keep_script, scripted_hit,
     scripted_holds, wait_limit_us,
@@ -226,6 +229,11 @@ impl<E: Subject> InVirtualTime<E> {
         self.folder.join(format!("{seed}-tries"))
     }
 
+    fn attempt_folder(&self, seed: u64, attempt: Attempt) -> PathBuf {
+        self.attempts_folder(seed)
+            .join(format!("{}/{seed}", attempt.number))
+    }
+
     /// Returns the folder of the smallest run that fails.
     fn shrunk_folder(&self, seed: u64) -> PathBuf {
         self.folder.join(format!("{seed}-smaller"))
@@ -304,12 +312,8 @@ impl<E: Subject> InVirtualTime<E> {
         } else {
             0
         };
-        let script = if is_warm {
-            extras.script.map(|it| it.0)
-        } else {
-            None
-        };
-        recipe.branches = branches_of(&lineage, script, value_bytes_max);
+        let script = extras.script.map(|it| it.0);
+        recipe.branches = branches_of(&lineage, script.filter(|_| is_warm), value_bytes_max);
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
@@ -345,6 +349,7 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = judged?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
+        run.feedback.work = cpu::work(&recipe, script);
         run.feedback.has_failed = run.outcomes.verdict.answer() == Answer::Invalid;
 
         let lines = std::mem::take(&mut run.evidence.error_lines);
@@ -464,12 +469,14 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
     }
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {
-        take_script(
-            &self
-                .attempts_folder(seed)
-                .join(format!("{}/{seed}", attempt.number)),
-        )
-        .ok()
+        take_script(&self.attempt_folder(seed, attempt)).ok()
+    }
+
+    fn rounds(&self, seed: u64, attempt: Option<Attempt>) -> Option<RoundScript> {
+        rounds::read(&attempt.map_or_else(
+            || self.shown_folder(seed),
+            |it| self.attempt_folder(seed, it),
+        ))
     }
 
     fn declarations(&self) -> Declarations {
@@ -492,7 +499,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
     fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {
         snapshots::release();
         let (attempts, shrunk) = (self.attempts_folder(seed), self.shrunk_folder(seed));
-        let recording = attempt.map(|attempt| attempts.join(format!("{}/{seed}", attempt.number)));
+        let recording = attempt.map(|attempt| self.attempt_folder(seed, attempt));
         let is_kept = recording.is_some_and(|recording| {
             // The run that was shrunk may itself be there, if it was found near a kept failure.
             let _ = fs::remove_dir_all(&shrunk);

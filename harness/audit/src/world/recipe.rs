@@ -16,7 +16,7 @@ use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Branch, Ending, Outcome, World};
 
-use super::environment::Environment;
+use super::environment::{Environment, for_new_world};
 use super::inner::{GAPS, InnerRun};
 use super::moved::Moved;
 use super::script::GIVEN;
@@ -126,6 +126,8 @@ pub struct RecordedAudit {
     pub arguments: Vec<String>,
     /// This program, with the working directory and the settings of the audit.
     pub process: Command,
+    /// The variables of the run, unless its files have moved, so that paths in them may be wrong.
+    pub environment: Option<Environment>,
 }
 
 /// Returns the variables of this process that a world gets.
@@ -199,7 +201,7 @@ impl Recipe {
             version: VERSION,
             processor: processor(),
             architecture: ARCH.to_owned(),
-            variables: Environment::record(environment()),
+            variables: Environment::record(for_new_world(environment())),
             environment: BTreeMap::new(),
             files: BTreeMap::new(),
             outcome: None,
@@ -322,7 +324,9 @@ impl Recipe {
         let seed = self
             .full_seed
             .or_else(|| legacy::full_seed(folder, self.seed));
+        let is_in_place = self.moved.0.iter().all(|it| it.0 == self.program);
         Ok(RecordedAudit {
+            environment: (self.version > 0 && is_in_place).then(|| self.variables.clone()),
             run,
             seed: seed.unwrap_or(self.seed),
             arguments: self

@@ -3,6 +3,7 @@
 //! A script may come in two parts. Runs whose first parts are equal can begin with one snapshot, because the second part
 //! arrives as the note of a branch, shortly before it is needed.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -10,13 +11,15 @@ use std::{fs, io};
 
 use tribunal_engine::plan::generator::{Call, Context, Generator, Next, deferred, scripted};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
-use tribunal_engine::plan::script::{Hold, Script, ScriptedOperation, WarmUpEnd};
+use tribunal_engine::plan::script::{Hold, Script, ScriptedOperation};
 use tribunal_engine::run::system::RunLog;
 use tribunal_engine::run::system::drive::{Driven, Options};
-use tribunal_histories::{EventRecord, Kind, Process};
+use tribunal_histories::{Kind, Process};
 use tribunal_virtual_time::{Branch, hosts};
 
 use super::inner::{inner_folder, is_warm};
+use super::rounds;
+use super::steering::Steering;
 use crate::Time;
 
 /// The file with the script, in the folder of a new world.
@@ -228,22 +231,46 @@ pub(crate) fn wait_limit_us(declared_us: u64) -> u64 {
     left().wait_us.map_or(declared_us, |it| it.min(declared_us))
 }
 
-/// Returns the script of a run.
-fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
-    let healed_after = driven.healed_after.unwrap_or(usize::MAX);
-    let invocation = |(place, event): (usize, &EventRecord)| {
-        let Process::Client(process) = event.process else {
-            return None;
+/// Returns the operations of a run as its clients were given them, so that a script starts the clients at the same times.
+fn operations_of(log: &RunLog, healed_after: usize, concurrency: usize) -> Vec<ScriptedOperation> {
+    let mut calls = BTreeMap::<_, VecDeque<_>>::new();
+    for (order, (process, at_us)) in log.calls().iter().enumerate() {
+        calls
+            .entry(*process)
+            .or_default()
+            .push_back((*at_us, order));
+    }
+
+    let mut operations = Vec::new();
+    for (place, event) in log.events().iter().enumerate() {
+        let (Process::Client(process), Kind::Invoke) = (event.process, event.kind) else {
+            continue;
         };
-        (event.kind == Kind::Invoke).then(|| ScriptedOperation {
-            at_us: event.time_ns.unwrap_or_default() / 1_000,
+        let is_last = place >= healed_after;
+        let called = calls
+            .get_mut(&process)
+            .and_then(VecDeque::pop_front)
+            .filter(|_| !is_last);
+        let (at_us, order) =
+            called.unwrap_or((event.time_ns.unwrap_or_default() / 1_000, usize::MAX));
+        let operation = ScriptedOperation {
+            at_us,
             thread: process as usize % concurrency,
             function: event.function.to_string(),
             key: event.key.clone(),
             value: event.value.clone(),
-            is_last: place >= healed_after,
-        })
-    };
+            is_last,
+        };
+        operations.push((order, operation));
+    }
+
+    operations.sort_by_key(|(order, it)| (it.is_last, it.at_us, *order));
+    operations.into_iter().map(|it| it.1).collect()
+}
+
+/// Returns the script of a run.
+fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
+    let healed_after = driven.healed_after.unwrap_or(usize::MAX);
 
     // The faults that outlast all operations are ended anyway. In a script, their ends could overtake the last response.
     let before = log.events().iter().take(healed_after).rev();
@@ -266,12 +293,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
     let kept = log.injected().len() - dropped;
 
     Script {
-        operations: log
-            .events()
-            .iter()
-            .enumerate()
-            .filter_map(invocation)
-            .collect(),
+        operations: operations_of(log, healed_after, concurrency),
         faults: log.injected()[..kept].to_vec(),
         holds: log.holds().to_vec(),
         healed_us: log.healed_us(),
@@ -316,6 +338,9 @@ pub(crate) fn as_scripted(time: Time, mut options: Options) -> Options {
     let (healed_us, workload_until_us) = (script.healed_us, script.workload_until_us);
     left().add(script);
     options.nemesis = Nemesis::from_script([]);
+    if rounds::GIVEN.get().is_some() {
+        return options;
+    }
     if let Some(until_us) = workload_until_us {
         if is_warm() {
             options.generator = options.generator.stagger(GAP_US);
@@ -348,10 +373,11 @@ pub(crate) fn keep_script(
     log: &RunLog,
     driven: &Driven,
     concurrency: usize,
-    warm_up: Option<WarmUpEnd>,
+    steering: &Steering,
     starts_synced: bool,
 ) {
     if time == Time::Virtual {
+        let warm_up = steering.warm_up;
         let mut script = Script {
             starts_synced,
             warm_up,
@@ -364,9 +390,13 @@ pub(crate) fn keep_script(
                 .0
                 .max(warm_up.map_or(0, |it| it.at_us).min(hold.at_us));
         }
+        script.keep_cuts_in_order();
 
         let text = serde_json::to_vec(&script).unwrap_or_default();
         // Without the file, the run cannot be reduced, but nothing else is wrong.
         let _ = fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(DONE), text));
+        if let Some(recorded) = &steering.rounds {
+            rounds::write(folder, recorded);
+        }
     }
 }

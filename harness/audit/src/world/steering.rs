@@ -8,15 +8,16 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use tribunal_engine::plan::generator::Generator;
 use tribunal_engine::plan::lineage::MOMENT_US;
-use tribunal_engine::plan::nemesis::{AllowedFaults, Fault, Nemesis, NemesisContext};
+use tribunal_engine::plan::nemesis::{AllowedFaults, Fault, Nemesis, NemesisContext, RoundScript};
 use tribunal_engine::plan::script::WarmUpEnd;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::feedback::Feedback;
-use tribunal_engine::run::warm::{Sensors, WarmOptions, WarmRun};
+use tribunal_engine::run::warm::{ScriptedRotation, Sensors, WarmOptions, WarmRun};
 use tribunal_histories::NodeSet;
 use tribunal_virtual_time::{hosts, nodes};
 
 use super::inner::is_warm;
+use super::rounds::{self, is_steered};
 use super::script::given_script;
 use crate::Time;
 
@@ -26,6 +27,9 @@ const TIMERS_EVERY_US: u64 = 2_000_000;
 #[derive(Default)]
 pub(crate) struct Steering {
     warm: Option<WarmRun>,
+    scripted: Option<ScriptedRotation>,
+    /// The recording of the rounds so far.
+    pub(super) rounds: Option<RoundScript>,
     phase: Phase,
     /// The number of branches that the run has taken.
     branches: usize,
@@ -53,7 +57,7 @@ enum Phase {
 
 /// Returns the options for the operations of this world's run. A warm run sets their pace and their end itself.
 pub(crate) fn workload_options(options: workload::Options) -> workload::Options {
-    if !is_warm() {
+    if !is_steered() {
         return options;
     }
     workload::Options {
@@ -65,14 +69,19 @@ pub(crate) fn workload_options(options: workload::Options) -> workload::Options 
 
 /// Begins the test of this world. From here on, the world records messages if it was asked to.
 pub(crate) fn begin_test() -> io::Result<()> {
-    if !is_warm() {
-        return hosts::begin();
+    if is_warm() {
+        nodes::delay_branches(Duration::MAX)?;
     }
-
-    nodes::delay_branches(Duration::MAX)?;
     hosts::begin()?;
+
+    let script = given_script(Time::Virtual);
+    if let Some(given) = script.as_ref().and_then(|it| it.rounds.clone()) {
+        rounds::GIVEN.get_or_init(|| given);
+    }
     // A script knows when its warm-up ends, and its branches have their final times.
-    given_script(Time::Virtual).map_or(Ok(()), |_| nodes::delay_branches(Duration::ZERO))
+    script
+        .filter(|_| is_warm())
+        .map_or(Ok(()), |_| nodes::delay_branches(Duration::ZERO))
 }
 
 impl Steering {
@@ -85,7 +94,13 @@ impl Steering {
         self.phase = Phase::WarmUp;
         if let Some(script) = given_script(Time::Virtual) {
             self.warm_up = script.warm_up;
-            return operations;
+            return match script.rounds {
+                Some(rounds) => self
+                    .scripted
+                    .insert(ScriptedRotation::new(options, operations, rounds))
+                    .generator(),
+                None => operations,
+            };
         }
         self.warm
             .insert(WarmRun::new(options, operations))
@@ -98,6 +113,10 @@ impl Steering {
         nemesis: &mut Nemesis,
         context: &NemesisContext,
     ) -> io::Result<Option<u64>> {
+        if let Some(scripted) = &mut self.scripted {
+            scripted.poll(nemesis, context);
+        }
+        nemesis.record_rounds(&mut self.rounds);
         if self.warm.as_ref().is_some_and(WarmRun::is_over) {
             return Ok(None);
         }
@@ -128,7 +147,9 @@ impl Steering {
                 self.phase = Phase::Faults;
                 return Ok(self.warm_up.map(|it| it.seed));
             }
-            Phase::Faults if nemesis.has_overlap() => self.poll_faults(nemesis, context)?,
+            Phase::Faults if nemesis.has_overlap() && self.scripted.is_none() => {
+                self.poll_faults(nemesis, context)?
+            }
             Phase::Between(_) | Phase::Faults => {}
         }
         Ok(None)

@@ -16,8 +16,10 @@ use crate::util::deadline::Deadline;
 
 /// The default budget for removing steps from a trace.
 const TRACE_BUDGET: Duration = Duration::from_secs(20);
-/// The default budget for shrinking a run of real programs, where every attempt takes seconds.
+/// The default budget for shrinking the script of a simulation.
 const SCRIPT_BUDGET: Duration = Duration::from_secs(60);
+/// The default work for shrinking a run of real programs, which takes about a minute of CPU time.
+const SCRIPT_WORK: u64 = 1_500_000;
 /// One in this many parts of a budget is reserved for measuring when a cluster went wrong.
 const MEASURING_SHARE: u32 = 4;
 
@@ -43,17 +45,26 @@ pub struct ShrinkLimits {
 }
 
 impl ShrinkLimits {
-    /// Returns the time and the number of attempts. `by_work` is true if the sweep had a number of runs.
-    fn resolve(&self, has_steps: bool, by_work: bool) -> (Duration, usize) {
+    /// Returns the time, the number of attempts and the work. `by_work` is true if the sweep had a number of runs.
+    fn resolve(&self, repeat: &Repeat<'_>, by_work: bool) -> (Duration, usize, u64) {
         let by_work = by_work && self.budget.is_none();
         let attempts = self.runs.or(by_work.then_some(SHRINK_ATTEMPTS));
+        let is_real = matches!(repeat, Repeat::Script(it) if it.has_real_programs());
+        if is_real && attempts.is_none() && self.budget.is_none() {
+            return (NO_DEADLINE, usize::MAX, SCRIPT_WORK);
+        }
+
         let time = match (self.effort, attempts) {
             (Effort::Off, _) => Duration::ZERO,
             (_, Some(_)) => NO_DEADLINE,
-            _ if has_steps => TRACE_BUDGET,
+            _ if repeat.has_steps() => TRACE_BUDGET,
             _ => SCRIPT_BUDGET,
         };
-        (self.budget.unwrap_or(time), attempts.unwrap_or(usize::MAX))
+        (
+            self.budget.unwrap_or(time),
+            attempts.unwrap_or(usize::MAX),
+            u64::MAX,
+        )
     }
 }
 
@@ -67,7 +78,7 @@ impl Driver<'_> {
 
         let has_steps = subject.repeat().has_steps();
         let by_work = test.requested.quota.runs.is_some();
-        let (budget, attempts_max) = test.shrink.resolve(has_steps, by_work);
+        let (budget, attempts_max, work_max) = test.shrink.resolve(&subject.repeat(), by_work);
         let limit = budget + DESCRIBE_BUDGET;
         let reserved = match subject.repeat() {
             Repeat::Script(scripted) if scripted.cluster().is_some() => budget / MEASURING_SHARE,
@@ -93,6 +104,7 @@ impl Driver<'_> {
             effort: test.shrink.effort,
             budget: Budget {
                 attempts_max,
+                work_max,
                 stop: &|| test.is_interrupted() || shrinking.is_over(),
                 is_spent: &|| test.is_interrupted() || measuring.is_over(),
                 interrupted: &is_over,

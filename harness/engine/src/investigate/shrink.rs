@@ -7,23 +7,26 @@
 //! Runs of real servers are too slow for delta debugging alone, so they are first [cut](super::shrink::cuts) in larger pieces.
 //! Candidates run in parallel. The result does not depend on the number of cores.
 
+mod budget;
 mod cuts;
 mod excerpts;
 mod gaps;
 mod nearby;
 mod odds;
+mod rounds;
 mod trials;
 
+pub use budget::Budget;
 pub use nearby::{Nearby, search_near};
 
-use std::collections::BTreeSet;
-use std::sync::atomic::AtomicUsize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
-use tracing::{debug, trace};
+use tracing::debug;
 use tribunal_histories::{Digest, Process};
 
-use self::trials::{Trials, in_parallel};
+use self::trials::Trials;
 use crate::investigate::delta::DeltaDebugging;
 use crate::investigate::regression::Needs;
 use crate::judge::Outcomes;
@@ -46,6 +49,9 @@ const GUESSES: [(usize, bool); 5] = [(0, true), (0, false), (8, true), (8, false
 /// Measuring the [odds](super::shrink::odds) may take a third as long as shrinking did, and at least this long.
 const MEASURING_MIN: Duration = Duration::from_secs(15);
 
+/// If shrinking is bounded by work, measuring may cost one in this many parts of that.
+const MEASURING_SHARE: u64 = 5;
+
 /// The state of shrinking a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShrinkProgress {
@@ -55,31 +61,6 @@ pub struct ShrinkProgress {
     pub faults: usize,
     /// How many runs were tried.
     pub tried: usize,
-}
-
-/// The limits of an investigation.
-#[derive(Clone, Copy)]
-pub struct Budget<'a> {
-    /// The most candidates that shrinking a script may try.
-    pub attempts_max: usize,
-    /// Ends the shrinking, which keeps the smallest run so far.
-    pub stop: &'a dyn Fn() -> bool,
-    /// Ends the measurement of when that run went wrong.
-    pub is_spent: &'a dyn Fn() -> bool,
-    /// Ends everything, including the few runs that identify and describe the failure.
-    pub interrupted: &'a dyn Fn() -> bool,
-}
-
-impl<'a> Budget<'a> {
-    /// Returns a budget without any limit but `stop`.
-    pub fn until(stop: &'a dyn Fn() -> bool) -> Self {
-        Self {
-            attempts_max: usize::MAX,
-            stop,
-            is_spent: stop,
-            interrupted: stop,
-        }
-    }
 }
 
 /// The results of [`shrink`].
@@ -101,6 +82,11 @@ pub(crate) struct Shrinker<'a> {
     /// True if the failure is about operations, so that a script without any need not be tried.
     needs_operations: bool,
     attempts_max: usize,
+    /// The work of the attempts so far, and its limit.
+    work: u64,
+    work_max: u64,
+    /// The longest outage that the subject is known to tolerate.
+    longest_us: u64,
     stop: &'a dyn Fn() -> bool,
     progress: &'a dyn Fn(ShrinkProgress),
     state: ShrinkProgress,
@@ -122,6 +108,14 @@ pub(crate) struct Failing {
 }
 
 impl Failing {
+    fn of(script: &Script, run: Option<(Attempt, Outcomes)>) -> Self {
+        Self {
+            parts: script.parts(),
+            run,
+            script: script.clone(),
+        }
+    }
+
     /// Returns the length of its warm-up, or 0.
     fn warm_up_us(&self) -> u64 {
         self.script.warm_up.map_or(0, |it| it.at_us)
@@ -159,10 +153,16 @@ pub fn shrink(
     };
     trials.shorten_wait(budget.stop);
 
+    // The earlier result must not be lost to a small budget.
+    let mut best = starting_point(&trials, earlier, budget.interrupted);
     let mut shrinker = Shrinker {
         trials: &trials,
         kept_until_us: 0,
         attempts_max: budget.attempts_max.min(subject.attempts_max()),
+        work: 0,
+        work_max: budget.work_max,
+        longest_us: longest_outage_us(&trials.script.faults)
+            .max(longest_outage_us(&best.script.faults)),
         needs_operations: !involved(&original.history, &original.verdict).is_empty(),
         stop: budget.stop,
         progress,
@@ -176,8 +176,6 @@ pub fn shrink(
         excerpts: 0,
     };
 
-    // The earlier result must not be lost to a small budget.
-    let mut best = starting_point(&trials, earlier, budget.interrupted);
     match subject.cluster() {
         Some(affinity) => shrinker.cut(&mut best, trials.script.affinity(affinity)),
         None if subject.has_real_programs() => {
@@ -212,16 +210,12 @@ fn starting_point(
     earlier: Option<&Script>,
     stop: &dyn Fn() -> bool,
 ) -> Failing {
-    let run = earlier.and_then(|script| trials.failing(script, 0, 0, stop));
+    let run = earlier.and_then(|script| trials.failing(script, 0, 0, &AtomicU64::new(0), stop));
     let script = match (earlier, &run) {
         (Some(script), Some(_)) => script,
         _ => &trials.script,
     };
-    Failing {
-        parts: script.parts(),
-        run,
-        script: script.clone(),
-    }
+    Failing::of(script, run)
 }
 
 impl DeltaDebugging for Shrinker<'_> {
@@ -233,7 +227,7 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        self.state.tried >= self.attempts_max || (self.stop)()
+        self.has_spent(100) || (self.stop)()
     }
 
     fn batch_size(&self) -> usize {
@@ -279,7 +273,11 @@ impl Shrinker<'_> {
         let interrupted = budget.interrupted;
         let (trials, mut shrunk) = (self.trials, Shrunk::default());
         if trials.subject.has_real_programs() {
-            let fails = |script: &Script| trials.failing(script, 0, 0, interrupted).is_some();
+            let fails = |script: &Script| {
+                trials
+                    .failing(script, 0, 0, &AtomicU64::new(0), interrupted)
+                    .is_some()
+            };
             let needs = Needs::find(best.script.clone(), &trials.subject.layout(), fails);
             shrunk.needs = Some(needs).filter(|_| !interrupted());
 
@@ -295,9 +293,14 @@ impl Shrinker<'_> {
             let deadline = Deadline::in_time(MEASURING_MIN.max(took / 3));
             let end_us = self.culprits(best).end_us;
             let end_us = end_us.unwrap_or(self.run_of(best).simulated_us);
-            let stop =
-                || (budget.is_spent)() || self.attempts_max == usize::MAX && deadline.is_over();
-            shrunk.odds = odds::measure(trials, best, end_us, self.attempts_max / 2, &stop);
+            let is_timed = self.attempts_max == usize::MAX && self.work_max == u64::MAX;
+            let budget = Budget {
+                attempts_max: self.attempts_max / 2,
+                work_max: self.work_max / MEASURING_SHARE,
+                stop: &|| (budget.is_spent)() || is_timed && deadline.is_over(),
+                ..budget
+            };
+            shrunk.odds = odds::measure(trials, best, end_us, budget);
         }
         shrunk
     }
@@ -310,7 +313,7 @@ impl Shrinker<'_> {
         best: &[Part],
         candidates: &[Vec<Part>],
     ) -> Option<(usize, Failing)> {
-        let (trials, subject) = (self.trials, self.trials.subject);
+        let subject = self.trials.subject;
         let others = (0..subject.variations()).filter(|other| *other != self.variation);
         let variations: Vec<_> = [self.variation].into_iter().chain(others).collect();
         let digests: Vec<_> = candidates.iter().map(|parts| digest(parts)).collect();
@@ -323,39 +326,30 @@ impl Shrinker<'_> {
                 chosen.extend(variations.iter().map(|variation| (index, *variation)));
             }
         }
-        chosen.truncate(self.attempts_max - self.state.tried);
         if chosen.is_empty() {
             return None;
         }
 
-        // The subject may not tolerate a longer outage than the original run had.
-        let longest_us = longest_outage_us(&trials.script.faults);
+        let longest_us = self.longest_us;
         let script = |index: usize| {
             base.with(&candidates[index])
                 .with_partitions_up_to(longest_us)
         };
-        let found = in_parallel(
-            trials.subject.jobs(),
-            chosen.len(),
-            self.stop,
-            &|trial, cancelled| {
-                let (index, variation) = chosen[trial];
-                let shared_us = shared_us(best, &candidates[index]);
-                trials.failing(&script(index), variation, shared_us, cancelled)
-            },
-        );
+        let found = self.run_batch(chosen.len(), &|trial| {
+            let (index, variation) = chosen[trial];
+            (
+                script(index),
+                variation,
+                shared_us(best, &candidates[index]),
+            )
+        });
 
-        // Cancelled runs are not counted, so the count is the same on every machine.
         let passed = found.as_ref().map_or(chosen.len(), |(trial, _)| *trial);
-        if found.is_some() || !(self.stop)() {
-            self.state.tried += passed + usize::from(found.is_some());
-        }
         if variations.len() == 1 {
             self.passed
                 .extend(chosen[..passed].iter().map(|(index, _)| digests[*index]));
         }
 
-        trace!(target: SHRINKER, candidates = passed, "reject");
         let (trial, run) = found?;
         let (index, variation) = chosen[trial];
         let (operations, faults) = count(&candidates[index]);
@@ -417,7 +411,7 @@ impl Shrinker<'_> {
             .subject
             .cluster()
             .map_or(1, |it| self.trials.script.affinity(it).clients);
-        let (mut next, mut indexes) = (vec![0; threads], Vec::new());
+        let (mut next, mut indexes) = (BTreeMap::new(), Vec::new());
         for operation in history.operations() {
             let Process::Client(client) = operation.process else {
                 continue;
@@ -429,13 +423,10 @@ impl Shrinker<'_> {
                 part.operation()
                     .is_some_and(|it| it.thread % threads == thread && it.function == function)
             };
-            if let Some(skipped) = failing.parts[next[thread]..].iter().position(is_own) {
-                next[thread] += skipped + 1;
-                indexes.extend(
-                    involved
-                        .contains(&operation.invoked)
-                        .then_some(next[thread] - 1),
-                );
+            let next = next.entry((thread, function)).or_insert(0);
+            if let Some(skipped) = failing.parts[*next..].iter().position(is_own) {
+                *next += skipped + 1;
+                indexes.extend(involved.contains(&operation.invoked).then_some(*next - 1));
             }
         }
 

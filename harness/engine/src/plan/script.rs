@@ -20,7 +20,7 @@ use tribunal_histories::{NodeId, Value};
 pub use self::layout::Layout;
 use super::affinity::Affinity;
 use super::declarations::Declarations;
-use super::nemesis::Fault;
+use super::nemesis::{Fault, RoundScript};
 
 /// The time between the end of all faults and an added final operation.
 const SETTLE_US: u64 = 3_000_000;
@@ -47,6 +47,9 @@ pub struct Script {
     /// If clients run their usual workload instead of the operations: until when.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload_until_us: Option<u64>,
+    /// The rounds that replace the operations and faults, in an attempt at shrinking.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rounds: Option<RoundScript>,
     /// The number of clients, if it is not that of the subject.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<usize>,

@@ -28,6 +28,7 @@ impl Stream {
     pub const PROCESSORS: Self = Self(Domain::Order, u64::MAX, 1);
     pub const TEST_COMMANDS: Self = Self(Domain::Generator, u64::MAX, 0);
     pub const EXCERPT: Self = Self(Domain::Generator, u64::MAX, 20);
+    pub const SHORT_ROTATION: Self = Self(Domain::Generator, u64::MAX, 30);
     pub const FIRST_COMMAND: Self = Self(Domain::Generator, u64::MAX, 1);
     pub const STATEMENTS: Self = Self(Domain::Generator, u64::MAX, 21);
 

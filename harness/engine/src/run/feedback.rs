@@ -25,6 +25,9 @@ pub struct Feedback {
     pub faults: FaultCoverage,
     /// True if the run has violated a property, even if that failure is accepted.
     pub has_failed: bool,
+    /// The cost of a run of real programs, in system calls. It is the same on every machine.
+    #[serde(skip)]
+    pub work: u64,
 }
 
 /// The measurements of a [warm-up](crate::run::warm). Times are in microseconds.

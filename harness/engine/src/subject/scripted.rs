@@ -4,11 +4,12 @@ use super::Observed;
 use crate::judge::Outcomes;
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
+use crate::plan::nemesis::RoundScript;
 use crate::plan::script::{Layout, Script};
 
 /// A subject that can repeat a run from a script.
 pub trait Scripted: Sync {
-    /// Returns the script of a finished run. Its operations are in the order of the run's history.
+    /// Returns the script of a finished run. Its operations are in the order in which clients got them.
     fn script(&self, run: &Outcomes) -> Option<Script>;
 
     /// Runs a part of the script of the `original` run. Returns `None` if there is no verdict.
@@ -23,6 +24,11 @@ pub trait Scripted: Sync {
     /// Returns the script of an attempt as it happened, if that may differ from the one it was given and is asked for the
     /// first time. Aimed faults follow their calls, and busy clients are late.
     fn script_of(&self, _seed: u64, _attempt: Attempt) -> Option<Script> {
+        None
+    }
+
+    /// Returns the rounds of a seed's run or of an attempt, if the subject can follow [such a script](Script::rounds).
+    fn rounds(&self, _seed: u64, _attempt: Option<Attempt>) -> Option<RoundScript> {
         None
     }
 

@@ -8,6 +8,7 @@ use tribunal_engine::plan::generator::{
 };
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
+use tribunal_engine::plan::workload::witnesses::with_witnesses;
 use tribunal_engine::run::system::drive::{Options, drive};
 use tribunal_engine::util::log;
 use tribunal_histories::EventRecord;
@@ -18,7 +19,7 @@ use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
 use crate::server::recovery::fresh::SharedFresh;
-use crate::world::{as_scripted, given_script, is_warm};
+use crate::world::{as_scripted, given_script, is_steered, is_warm};
 use crate::{Time, embedded};
 
 /// Pause before a failed final read is retried, in microseconds.
@@ -39,6 +40,19 @@ impl Cluster {
         })
     }
 
+    /// Creates the operations again without their pace, if a run without a warm-up has been given rounds.
+    fn workload_for_rounds(&mut self) -> Option<Workload> {
+        if is_warm() || !is_steered() {
+            return None;
+        }
+
+        let (mut workload, _) = self.clients.workload(&self.run).ok()?;
+        if self.run.plan.has_witnesses() {
+            workload.generator = with_witnesses(workload.generator);
+        }
+        Some(workload)
+    }
+
     /// Returns the generators and the nemesis of the run, and the source of its probes.
     /// `setup_us` is the time that the cluster took to start.
     pub(super) fn drive_options(
@@ -47,6 +61,7 @@ impl Cluster {
         listing: &Listing,
         setup_us: u64,
     ) -> (Options, Option<SharedFresh>) {
+        let workload = self.workload_for_rounds().unwrap_or(workload);
         let (plan, seed) = (&self.run.plan, self.run.seed);
 
         // After the last fault, the system is left alone for a while. Then everything is read.
@@ -98,8 +113,8 @@ impl Cluster {
 
     /// Gives the final operations to the clients that the run has needed. Those of a script have their threads.
     pub(super) fn place_finals(&self, finals: Box<dyn Generator>) -> Box<dyn Generator> {
-        let is_scripted =
-            given_script(self.run.plan.time).is_some_and(|it| it.workload_until_us.is_none());
+        let is_scripted = given_script(self.run.plan.time)
+            .is_some_and(|it| it.workload_until_us.is_none() && it.rounds.is_none());
         match &self.clients.router {
             Some(router) if !is_scripted => {
                 let finals = on_first(self.clients.final_count(&self.run), finals);

@@ -7,7 +7,7 @@ use tribunal_engine::plan::workload::{Options, Workload};
 
 use super::Plan;
 use crate::server::plugins::workload::wanted;
-use crate::world::is_warm;
+use crate::world::is_steered;
 
 const UNLIMITED_PER_S: u32 = 1_000_000;
 
@@ -18,7 +18,7 @@ impl Plan {
     }
 
     fn needs_delay(&self) -> bool {
-        self.rate_per_s.fract() != 0.0 && !is_warm()
+        self.rate_per_s.fract() != 0.0 && !is_steered()
     }
 
     /// Returns the options for the workload of a seed, which then needs [`Self::paced`].

@@ -4,7 +4,7 @@ use tribunal_engine::plan::lineage::Depth;
 use tribunal_engine::run::warm::WarmOptions;
 
 use super::{Plan, RunProfile, Technique};
-use crate::world::{ValueLimit, ValueProbe, is_warm};
+use crate::world::{ValueLimit, ValueProbe, is_steered, is_warm};
 
 /// The most updates in the warm-up of containers. They have no snapshots, so each run pays for it.
 const UPDATES_WITHOUT_SNAPSHOT: u64 = 100;
@@ -30,7 +30,7 @@ impl Plan {
         profile
     }
 
-    /// Returns the options of this world's run, if it is warm. `listed` limits the number of its operations.
+    /// Returns the options of this world's run, if it is warm or follows rounds. `listed` limits the number of its operations.
     pub(crate) fn warm_options(
         &self,
         seed: u64,
@@ -38,7 +38,7 @@ impl Plan {
         listed: Option<usize>,
         client_start_us: u64,
     ) -> Option<WarmOptions> {
-        if !is_warm() {
+        if !is_steered() {
             return None;
         }
 

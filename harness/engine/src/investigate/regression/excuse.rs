@@ -21,6 +21,7 @@ use crate::judge::{Outcomes, holds};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
+use crate::plan::nemesis::RoundScript;
 use crate::plan::script::{Layout, Script};
 use crate::run::coverage::Coverage;
 use crate::run::events::Timeline;
@@ -334,6 +335,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {
         self.scripted().script_of(seed, attempt)
+    }
+
+    fn rounds(&self, seed: u64, attempt: Option<Attempt>) -> Option<RoundScript> {
+        self.scripted().rounds(seed, attempt)
     }
 
     fn declarations(&self) -> Declarations {

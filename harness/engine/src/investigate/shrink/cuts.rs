@@ -5,6 +5,7 @@
 //! | cut | what is left |
 //! |---|---|
 //! | the end | everything up to 7 s, which runs exactly as before |
+//! | [rounds](super::rounds) | a short rotation on a new cluster, if one fails in the same way |
 //! | the last faults | those up to the moment after which the run fails anyway |
 //! | [excerpts](super::excerpts) | a few faults and operations, if one of several such selections fails |
 //! | groups | no pauses, only one key, only two clients |
@@ -51,11 +52,14 @@ const WARM_UP_DIVISORS: [usize; 5] = [32, 16, 8, 4, 2];
 /// Gaps of this length are shortened first, because every attempt pays for them.
 const LONG_GAP_US: u64 = 8_000_000;
 
+/// The most groups in which clients are removed. A burst has dozens of threads with one operation each.
+const CLIENT_GROUPS: usize = 8;
+
 /// The number of rounds without progress after which the cuts end.
 const STALLS_MAX: usize = 6;
 
 /// The number of operations that make a run as hard to understand as one fault.
-const FAULT_WEIGHT: usize = 10;
+pub(super) const FAULT_WEIGHT: usize = 10;
 
 /// Measures the size of a run without its final operations.
 pub(super) fn weight(parts: &[Part]) -> usize {
@@ -101,6 +105,12 @@ impl Shrinker<'_> {
             self.cut_after_cause(best);
         }
         self.cut_end(best);
+        if affinity.nodes > 1 && self.cut_rounds(best, affinity.nodes) {
+            self.cut_operations(best);
+            self.cut_end(best);
+            self.cut_chunks(best, usize::MAX, |it| it.operation().is_none());
+            return self.cut_end(best);
+        }
         self.shorten_idle_time(best, LONG_GAP_US);
         self.shorten_faults(best, LONG_GAP_US);
         if let Some(end_us) = long_warm_up_us(best) {
@@ -322,17 +332,22 @@ impl Shrinker<'_> {
     /// Removes what comes after the failure.
     pub(super) fn cut_end(&mut self, best: &mut Failing) {
         self.settle(best);
+        let kept = self.until_failure(best);
+        if kept.len() < best.parts.len() {
+            debug!(target: SHRINKER, "cut the end");
+            self.attempt_first(best, &[kept]);
+        }
+    }
+
+    /// Returns the parts up to the failure.
+    pub(super) fn until_failure(&self, best: &Failing) -> Vec<Part> {
         let culprits = self.culprits(best);
         let needs_last = culprits
             .indexes
             .iter()
             .any(|index| best.parts[*index].is_last());
         let end_us = culprits.end_us.filter(|_| !needs_last).unwrap_or(u64::MAX);
-        let kept = self.select(best, &|part| !part.is_last() && part.at_us() <= end_us);
-        if kept.len() < best.parts.len() {
-            debug!(target: SHRINKER, "cut the end");
-            self.attempt_first(best, &[kept]);
-        }
+        self.select(best, &|part| !part.is_last() && part.at_us() <= end_us)
     }
 
     /// Finds the last fault that the failure needs, and removes the later ones. They do not change the run before them.
@@ -394,9 +409,11 @@ impl Shrinker<'_> {
         self.retain(best, &|part| {
             part.operation().is_none_or(|it| !it.is_read(declarations))
         });
-        for thread in groups(&best.parts, |it| Some(it.operation()?.thread)) {
+        let threads = groups(&best.parts, |it| Some(it.operation()?.thread));
+        for group in threads.chunks(threads.len().div_ceil(CLIENT_GROUPS).max(1)) {
             self.retain(best, &|part| {
-                part.operation().is_none_or(|it| it.thread != thread)
+                part.operation()
+                    .is_none_or(|it| !group.contains(&it.thread))
             });
         }
     }

@@ -5,8 +5,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::Failing;
 use super::trials::{Trials, in_parallel};
+use super::{Budget, Failing};
 use crate::plan::script::parts::Part;
 use crate::run::events::Odds;
 
@@ -23,9 +23,17 @@ pub(crate) fn measure(
     trials: &Trials<'_>,
     run: &Failing,
     end_us: u64,
-    attempts_max: usize,
-    stop: &dyn Fn() -> bool,
+    budget: Budget<'_>,
 ) -> Vec<Odds> {
+    let work = AtomicU64::new(0);
+    let continued = |odds| {
+        if work.load(Ordering::Relaxed) < budget.work_max {
+            continued(trials, run, odds, &work, budget.stop)
+        } else {
+            odds
+        }
+    };
+
     let faults = run.parts.iter().filter(|part| part.fault_kind().is_some());
     let mut edges: Vec<_> = faults.flat_map(|it| [it.at_us(), it.at_us() + 1]).collect();
     edges.sort_unstable();
@@ -43,17 +51,12 @@ pub(crate) fn measure(
     }];
     let mut next_us = Some(0);
     while let Some(at_us) =
-        next_us.filter(|_| all.len() <= MOMENTS_MAX.min(attempts_max / RUNS as usize))
+        next_us.filter(|_| all.len() <= MOMENTS_MAX.min(budget.attempts_max / RUNS as usize))
     {
-        let odds = continued(
-            trials,
-            run,
-            Odds {
-                at_us,
-                ..Odds::default()
-            },
-            stop,
-        );
+        let odds = continued(Odds {
+            at_us,
+            ..Odds::default()
+        });
         if odds.runs == 0 {
             break;
         }
@@ -64,14 +67,20 @@ pub(crate) fn measure(
     let jump = Odds::jump(&all);
     for odds in &mut all {
         if odds.runs > 0 && jump.is_some_and(|pair| pair.contains(odds)) {
-            *odds = continued(trials, run, *odds, stop);
+            *odds = continued(*odds);
         }
     }
     if all.len() == 1 { Vec::new() } else { all }
 }
 
 /// Adds more continuations to the measurement of a moment.
-fn continued(trials: &Trials<'_>, run: &Failing, odds: Odds, stop: &dyn Fn() -> bool) -> Odds {
+fn continued(
+    trials: &Trials<'_>,
+    run: &Failing,
+    odds: Odds,
+    work: &AtomicU64,
+    stop: &dyn Fn() -> bool,
+) -> Odds {
     let is_kept = |part: &&Part| part.fault_kind().is_none() || part.at_us() < odds.at_us;
     let kept: Vec<_> = run.parts.iter().filter(is_kept).cloned().collect();
     let script = run.script.with(&kept);
@@ -83,7 +92,7 @@ fn continued(trials: &Trials<'_>, run: &Failing, odds: Odds, stop: &dyn Fn() -> 
         stop,
         &|index, cancelled| {
             let variation = 1 + odds.runs + index as u64;
-            let (_, run) = trials.run(&script, variation, odds.at_us, cancelled)?;
+            let (_, run) = trials.run(&script, variation, odds.at_us, work, cancelled)?;
             runs.fetch_add(1, Ordering::Relaxed);
             failing.fetch_add(trials.violates_the_same(&run).into(), Ordering::Relaxed);
             None

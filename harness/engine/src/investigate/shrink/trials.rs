@@ -1,6 +1,6 @@
 //! Runs variants of a failing run's script in parallel.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
@@ -23,6 +23,9 @@ const TICK: Duration = Duration::from_millis(50);
 const WAIT_MIN_US: u64 = 15_000_000;
 const WAIT_FACTOR: u64 = 4;
 
+/// The work that a run without a verdict counts as. It has usually reached a time limit.
+const ABORTED_WORK: u64 = 100_000;
+
 /// A failing run, and the means to vary it.
 pub(crate) struct Trials<'a> {
     pub(crate) subject: &'a dyn Scripted,
@@ -35,12 +38,13 @@ pub(crate) struct Trials<'a> {
 }
 
 impl Trials<'_> {
-    /// Runs a script. Returns `None` if there is no verdict.
+    /// Runs a script, and adds its cost to `work`. Returns `None` if there is no verdict.
     pub(crate) fn run(
         &self,
         script: &Script,
         variation: u64,
         shared_us: u64,
+        work: &AtomicU64,
         stop: &dyn Fn() -> bool,
     ) -> Option<(Attempt, Outcomes)> {
         let attempt = Attempt {
@@ -50,8 +54,12 @@ impl Trials<'_> {
         };
         let run = self
             .subject
-            .run_script(self.original, script, attempt, stop)?;
-        Some((attempt, run.outcomes))
+            .run_script(self.original, script, attempt, stop);
+        work.fetch_add(
+            run.as_ref().map_or(ABORTED_WORK, |it| it.feedback.work),
+            Ordering::Relaxed,
+        );
+        Some((attempt, run?.outcomes))
     }
 
     /// Runs a script, and returns the run if it fails like the original. If there is a short wait, a run with it
@@ -61,10 +69,11 @@ impl Trials<'_> {
         script: &Script,
         variation: u64,
         shared_us: u64,
+        work: &AtomicU64,
         stop: &dyn Fn() -> bool,
     ) -> Option<(Attempt, Outcomes)> {
         let fails = |script: &Script| {
-            let run = self.run(script, variation, shared_us, stop);
+            let run = self.run(script, variation, shared_us, work, stop);
             run.filter(|(_, run)| self.fails_alike(run))
         };
         if let Some(wait_us) = self.wait_us {
@@ -90,7 +99,13 @@ impl Trials<'_> {
         let is_worthwhile = |length_us: u64| length_us * WAIT_FACTOR <= *simulated_us;
         let mut wait_us = WAIT_MIN_US;
         while is_worthwhile(self.script.healed_us + wait_us) {
-            let Some((_, run)) = self.run(&self.script.with_wait(wait_us), 0, 0, stop) else {
+            let Some((_, run)) = self.run(
+                &self.script.with_wait(wait_us),
+                0,
+                0,
+                &AtomicU64::new(0),
+                stop,
+            ) else {
                 return;
             };
             if 2 * run.simulated_us > *simulated_us {
@@ -107,8 +122,9 @@ impl Trials<'_> {
 
     pub(crate) fn violates_the_same(&self, run: &Outcomes) -> bool {
         if self.subject.has_real_programs() {
-            let group = |run| Symptom::of_run(run).map(|it| it.group());
-            return group(run) == group(self.original);
+            // Without the update that overwrote it, a write that looked stale may turn out to be lost.
+            let symptoms = Symptom::of_run(run).zip(Symptom::of_run(self.original));
+            return symptoms.is_some_and(|(it, original)| it.is_at_least(&original));
         }
         run.verdict.answer() == Answer::Invalid && run.violated == self.original.violated
     }

@@ -84,8 +84,8 @@ pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use shape::Shape;
 pub(crate) use triggers::Request;
 pub use triggers::{
-    AllowedFaults, CallFilter, CallTrigger, Ending, RotationRound, Sites, StepClass, StepTriggers,
-    SystemCall, Timers, Topology, Trigger,
+    AllowedFaults, CallFilter, CallTrigger, Ending, RotationRound, RoundScript, Sites, StepClass,
+    StepTriggers, SystemCall, Timers, Topology, Trigger,
 };
 
 #[expect(deprecated, reason = "a released path")]

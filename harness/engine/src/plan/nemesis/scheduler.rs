@@ -12,7 +12,7 @@ use super::lane::{Lane, LeaderRounds, NextFault};
 use super::leases::LeftOut;
 use super::members::Members;
 use super::triggers::{
-    AllowedFaults, CallTrigger, OverlappingLanes, Rotation, StepTriggers, Trigger,
+    AllowedFaults, CallTrigger, OverlappingLanes, Rotation, RoundScript, StepTriggers, Trigger,
 };
 use crate::plan::nemesis::StepClass;
 use crate::plan::stream::Stream;
@@ -125,6 +125,20 @@ impl Nemesis {
         }
         let now_us = allowed.begin_us;
         self.overlapping = Some(OverlappingLanes::new(allowed, seed, now_us));
+    }
+
+    /// Injects the rounds of a script.
+    pub(crate) fn follow_rounds(&mut self, allowed: AllowedFaults, script: &RoundScript) {
+        self.overlapping = Some(OverlappingLanes::following(allowed, script));
+        self.wake_at(script.begin_us);
+    }
+
+    /// Brings the recording of this run's rounds up to date.
+    #[doc(hidden)]
+    pub fn record_rounds(&self, recording: &mut Option<RoundScript>) {
+        if let Some(lanes) = &self.overlapping {
+            lanes.record_rounds(recording);
+        }
     }
 
     /// Delays the rounds that have not begun, and the end of the faults.

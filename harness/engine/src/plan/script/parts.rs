@@ -139,7 +139,8 @@ impl Part {
     }
 }
 
-fn rename(fault: &mut Fault, names: &[NodeId]) {
+/// Gives the nodes of a fault their new `names`.
+pub(crate) fn rename(fault: &mut Fault, names: &[NodeId]) {
     if let Fault::Partition(grudge) = fault {
         let node = NodeId::from_index;
         *grudge = Grudge::between(names, |at, from| grudge.drops(node(at), node(from)));
@@ -234,6 +235,36 @@ impl Script {
         self
     }
 
+    /// Restricts the triggers at which one partition replaces another, so that a changed run keeps their order. A trigger
+    /// moves only one fault, so it is dropped if other events belong to the same moment.
+    pub fn keep_cuts_in_order(&mut self) {
+        let is_cut = |event: &&(u64, Fault)| matches!(event.1, Fault::Partition(_) | Fault::Heal);
+        self.holds.retain_mut(|hold| {
+            let only_waits = hold.thread_us + hold.connection_us == 0;
+            let Some(at_us) = hold.strikes_us.filter(|_| only_waits) else {
+                return true;
+            };
+            let (before, rest) = self
+                .faults
+                .split_at(self.faults.partition_point(|it| it.0 < at_us));
+            let (moment, after) =
+                rest.split_at(rest.partition_point(|it| it.0 < at_us + AIM_SLACK_US));
+            let (Some((previous_us, Fault::Partition(_))), Some(_)) =
+                (before.iter().rfind(is_cut), moment.iter().find(is_cut))
+            else {
+                return true;
+            };
+
+            let earliest_us = hold.at_us.saturating_sub(AIM_SLACK_US).min(*previous_us);
+            let latest_us = after.iter().find(is_cut).map_or(u64::MAX, |it| it.0);
+            hold.within_us = (
+                hold.within_us.0.max(earliest_us),
+                hold.within_us.1.min(latest_us),
+            );
+            moment.len() == 1 || at_us == hold.at_us
+        });
+    }
+
     /// Removes the holds, and returns each with the faults that are aimed at its call.
     pub fn take_holds(&mut self) -> Vec<(Hold, Vec<(u64, Fault)>)> {
         let (mut holds, mut others) = (Vec::new(), Vec::new());
@@ -316,6 +347,36 @@ mod tests {
         assert_eq!(
             script.clone().with_partitions_up_to(200).faults,
             script.faults
+        );
+    }
+
+    #[test]
+    fn a_cut_that_waits_for_a_message_stays_between_its_neighbours() {
+        let cut = |at_us| (at_us, Fault::Partition(Grudge::default()));
+        let trigger = |at_us| Hold {
+            node: NodeId(0),
+            point: 7,
+            at_us: at_us - 1,
+            strikes_us: Some(at_us),
+            within_us: (0, 9_000),
+            is_after: false,
+            thread_us: 0,
+            connection_us: 0,
+        };
+        let mut script = Script {
+            faults: [&[1_000, 2_000, 3_000].map(cut)[..], &pause(3_000, &[0])].concat(),
+            holds: vec![trigger(2_000), trigger(3_000)],
+            ..Script::default()
+        };
+
+        script.keep_cuts_in_order();
+
+        assert_eq!(
+            script.holds,
+            [Hold {
+                within_us: (1_000, 3_000),
+                ..trigger(2_000)
+            }]
         );
     }
 

@@ -26,6 +26,7 @@ pub struct RunLog {
     /// A cache of the same faults as their released type.
     released_faults: OnceLock<Vec<(u64, released::Fault)>>,
     holds: Vec<Hold>,
+    calls: Vec<(u32, u64)>,
     healed_us: u64,
     /// The steps and events, if they are recorded.
     lines: Option<Vec<TraceLine>>,
@@ -54,6 +55,18 @@ impl RunLog {
         if let Some(lines) = &mut self.lines {
             lines.push(TraceLine::Step(name.to_owned()));
         }
+    }
+
+    /// Records when a client was given an operation. That begins later if the client has yet to start.
+    #[doc(hidden)]
+    pub fn note_call(&mut self, process: u32, at_us: u64) {
+        self.calls.push((process, at_us));
+    }
+
+    /// Returns those clients and times.
+    #[doc(hidden)]
+    pub fn calls(&self) -> &[(u32, u64)] {
+        &self.calls
     }
 
     /// Adds the beginning of an operation.
@@ -201,6 +214,7 @@ impl RunLog {
             events,
             faults: self.faults.clone(),
             holds: self.holds.clone(),
+            calls: self.calls.clone(),
             healed_us: self.healed_us,
             ..Self::default()
         }

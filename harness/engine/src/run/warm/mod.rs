@@ -19,6 +19,7 @@ mod placement;
 mod rare_work;
 mod read_back;
 mod roles;
+mod scripted;
 mod silence;
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,7 @@ use tribunal_histories::NodeId;
 
 use self::load::Load;
 use self::roles::Roles;
+pub use self::scripted::ScriptedRotation;
 use self::silence::Silence;
 use self::warm_up::WarmUp;
 use crate::plan::ablation::Technique;
@@ -246,7 +248,7 @@ impl WarmRun {
         let is_heavy = rng.chance(traits.heavy_load_ppm) && !self.options.keeps_rate;
         self.draw_load(&mut faults, profile, is_heavy, &mut rng);
         // A rotation mostly ends long before its time is up.
-        if traits.name == Technique::Rotation {
+        if traits.rotates {
             self.length_us /= 6;
         }
         self.draw_large_values(value_bytes_max, now_us + self.length_us, &mut rng);
@@ -269,7 +271,7 @@ impl WarmRun {
                 .lock()
                 .set_pace(self.options.faults.operation_us, 1_000_000);
             self.length_us / 3
-        } else if traits.name == Technique::Rotation {
+        } else if traits.rotates {
             0
         } else {
             log_uniform(&mut rng, self.scale_us / 64, self.scale_us / 2)
@@ -312,11 +314,7 @@ impl WarmRun {
         // A system with slow elections needs more time than a run without a warm-up has.
         let traits = faults.profile(seed);
         if self.options.may_extend {
-            faults.end_us *= if traits.name == Technique::Rotation {
-                8
-            } else {
-                2
-            };
+            faults.end_us *= if traits.rotates { 8 } else { 2 };
         }
         self.length_us = (traits.length * scale_us.max(LENGTH_UNIT_MIN_US)).min(faults.end_us);
         self.latest_end_us = now_us + faults.end_us;

@@ -115,9 +115,11 @@ impl Clients {
             return self.call_command(run, invocation);
         }
 
+        let called_us = run.now_us();
         self.place(run, nodes, thread, false);
         let mut invocation = invocation.clone();
         invocation.process += self.threads[thread].number_offset;
+        run.log.note_call(invocation.process, called_us);
         if self.threads[thread].program.is_none() {
             // The clients of the warm-up are not in the history, and share the logs of the first ones that are.
             let process = if run.has_begun {

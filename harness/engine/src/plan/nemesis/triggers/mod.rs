@@ -37,7 +37,7 @@ use tribunal_histories::NodeId;
 pub use self::allowed::{AllowedFaults, Topology};
 pub use self::calls::{CallFilter, CallTrigger, Sites, SystemCall};
 pub(super) use self::overlap::OverlappingLanes;
-pub use self::rotation::{Ending, RotationRound};
+pub use self::rotation::{Ending, RotationRound, RoundScript};
 pub(crate) use self::rotation::{Request, Rotation};
 pub use self::steps::{StepClass, StepTriggers};
 pub use self::timers::Timers;

@@ -23,9 +23,9 @@ use super::fault_types::FaultType;
 use super::lengths::Lengths;
 use super::outage_limit::OutageLimit;
 use super::profiles::{
-    AT_TIMES, FaultProfile, NARROW_PPM, NO_UPGRADE_PPM, OPERATIONS, SMALL_JUMPS_PPM,
+    AT_TIMES, FaultProfile, NARROW_PPM, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
 };
-use super::rotation::Rotation;
+use super::rotation::{Rotation, RoundScript};
 use crate::plan::ablation::Technique;
 use crate::plan::choices::SeedChoices;
 use crate::plan::nemesis::context::{NemesisContext, Outcome};
@@ -92,7 +92,9 @@ impl OverlappingLanes {
             seed,
             profile,
             lanes: Vec::new(),
-            rotation: (profile.name == Technique::Rotation).then(Rotation::default),
+            rotation: profile
+                .rotates
+                .then(|| Rotation::new(profile.name == Technique::Simple)),
             is_narrow: has_one_target || has_few_families,
             upgrades: Vec::new(),
             slow_network: None,
@@ -114,6 +116,64 @@ impl OverlappingLanes {
         };
         lanes.draw_lanes(now_us, &mut rng);
         lanes
+    }
+
+    /// Returns lanes that have only the faults of a script.
+    pub(crate) fn following(mut allowed: AllowedFaults, script: &RoundScript) -> Self {
+        (allowed.time_scale_us, allowed.recovery_us) = (Some(script.scale_us), script.recovery_us);
+        allowed.needs_all = false;
+        let mut lanes = Self {
+            profile: &ROTATION,
+            lanes: Vec::new(),
+            rotation: Some(Rotation::following(script.clone())),
+            upgrades: Vec::new(),
+            slow_network: script.delay_us_max.map(|delay_us_max| SlowNetwork {
+                delay_us_max,
+                due_us: script.begin_us,
+            }),
+            gives_up_us: None,
+            ..Self::new(allowed.clone(), script.seed, 0)
+        };
+        (lanes.run.allowed, lanes.run.lengths.scale_us) = (allowed, script.scale_us);
+
+        let types = lanes.run.allowed.fault_types();
+        for (mixes, _) in ROTATION.lanes.iter().filter(|_| script.has_holds) {
+            lanes.add_lane(mixes, &types, script.begin_us);
+        }
+        let is_wanted = |name: &str| script.families.iter().any(|it| it == name);
+        lanes
+            .run
+            .allowed
+            .families
+            .retain(|it| is_wanted(it.0.base_name()));
+        lanes.run.losses = lanes.run.allowed.losses();
+        lanes
+    }
+
+    /// Adds the new rounds to a recording. A run with another profile has none, but is recorded if it could rotate.
+    pub(crate) fn record_rounds(&self, recording: &mut Option<RoundScript>) {
+        let allowed = &self.run.allowed;
+        let may_rotate = || {
+            allowed.topology == Topology::Replicas
+                && allowed.uses(Technique::Rotation)
+                && allowed.can_rotate()
+        };
+        if recording.is_none() && !may_rotate() {
+            return;
+        }
+
+        let script = recording.get_or_insert_default();
+        (script.scale_us, script.recovery_us) = (self.run.lengths.scale_us, allowed.recovery_us);
+        script.delay_us_max = self.slow_network.map(|it| it.delay_us_max);
+        for (at_us, round) in self
+            .rotation
+            .iter()
+            .flat_map(|it| &it.rounds)
+            .skip(script.rounds.len())
+        {
+            script.times_us.push(*at_us);
+            script.rounds.push(round.clone());
+        }
     }
 
     fn draw_lanes(&mut self, now_us: u64, rng: &mut Draw) {

@@ -74,8 +74,9 @@ impl AllowedFaults {
 
         let profiles = self.topology.profiles();
         let simple_runs = self.simple_runs().len();
-        if self.single_family(seed).is_some() {
-            return &SIMPLE;
+        if let Some(family) = self.single_family(seed) {
+            let is_outage = ["pause", "partition"].contains(&family) && self.can_rotate();
+            return if is_outage { &SIMPLE_ROTATION } else { &SIMPLE };
         } else if simple_runs > 0 {
             let earlier = choices.position.div_ceil(2).min(simple_runs);
             return profiles[(choices.position - earlier) % profiles.len()];
@@ -106,7 +107,7 @@ impl AllowedFaults {
     }
 
     fn allows(&self, profile: &FaultProfile) -> bool {
-        if profile.name == Technique::Rotation {
+        if profile.rotates {
             return self.uses(profile.name) && self.can_rotate();
         }
 
@@ -130,8 +131,10 @@ impl AllowedFaults {
 #[derive(Debug)]
 pub(crate) struct FaultProfile {
     pub(crate) name: Technique,
-    /// The mixes of each lane, and the chance that a run has it. The profile needs the first.
+    /// The mixes of each lane, and the chance that a run has it. Unless it rotates, the profile needs the first.
     pub(super) lanes: &'static [(&'static [Mix], u32)],
+    /// True if a [rotation](super::rotation) runs beside the lanes.
+    pub(crate) rotates: bool,
     /// The longest phase with faults of a warm run, in time scales.
     pub(crate) length: u64,
     /// True if faults of any kind are added in the last quarter, to expose damage.
@@ -168,6 +171,7 @@ const CHAINS: FaultProfile = FaultProfile {
         (&[SLOW_WORK], 400_000),
         (&[LATE_MESSAGES], 200_000),
     ],
+    rotates: false,
     length: 13,
     ends_mixed: false,
     awaits_service: false,
@@ -219,9 +223,10 @@ const CRASHES: FaultProfile = FaultProfile {
 };
 
 /// A minority is [always away](super::rotation). The lanes only hold threads and messages.
-const ROTATION: FaultProfile = FaultProfile {
+pub(super) const ROTATION: FaultProfile = FaultProfile {
     name: Technique::Rotation,
     lanes: &[(&[SLOW_WORK], 200_000), (&[LATE_MESSAGES], 200_000)],
+    rotates: true,
     length: 48,
     operator_ppm: 0,
     heavy_load_ppm: 0,
@@ -232,9 +237,18 @@ const ROTATION: FaultProfile = FaultProfile {
 const SIMPLE: FaultProfile = FaultProfile {
     name: Technique::Simple,
     lanes: &[(&[LEADER_OUTAGES], ALWAYS)],
+    rotates: false,
     length: 4,
     slow_network_ppm: 0,
     ..ROTATION
+};
+
+/// One family takes a few leaders away, one after another.
+const SIMPLE_ROTATION: FaultProfile = FaultProfile {
+    lanes: &[],
+    rotates: true,
+    length: 24,
+    ..SIMPLE
 };
 
 /// Threads are held and pre-empted, so that others overtake them.

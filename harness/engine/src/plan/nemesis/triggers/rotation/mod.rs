@@ -13,11 +13,13 @@
 //! for one round, because it may need all its nodes.
 
 mod round;
+mod script;
 
 use tracing::debug;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
 pub use self::round::{Ending, RotationRound};
+pub use self::script::RoundScript;
 use super::calls::{CallFilter, CallTrigger, Sites, SystemCall};
 use super::case_lane::{AHEAD_US, Shared};
 use super::victim::QUICK_RESTART_US;
@@ -26,8 +28,12 @@ use crate::plan::nemesis::family::{Plan, delayed};
 use crate::plan::nemesis::fault::Fault;
 use crate::util::log::NEMESIS;
 
-/// The number of rounds in a warm run.
+/// The number of rounds in a warm run, and in one that only takes leaders away.
 const ROUNDS: usize = 32;
+const LEADER_ROUNDS: usize = 5;
+
+/// The time in which a runtime learns of a new leader.
+const LEADER_POLL_US: u64 = 250_000;
 
 /// The lanes of the two triggers, after those of any profile.
 const MESSAGE_LANE: usize = 16;
@@ -85,7 +91,11 @@ enum Phase {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rotation {
     /// The rounds so far with their times. The last is the current one.
-    rounds: Vec<(u64, RotationRound)>,
+    pub(super) rounds: Vec<(u64, RotationRound)>,
+    /// The rounds that are left, if the run follows a script.
+    script: Option<RoundScript>,
+    /// True if each round takes the leader away until its successor serves.
+    is_for_leaders: bool,
     phase: Phase,
     majority: NodeSet,
     /// When the phase began, and when its requests are repeated.
@@ -114,6 +124,20 @@ pub(crate) struct Rotation {
 }
 
 impl Rotation {
+    pub(super) fn new(is_for_leaders: bool) -> Self {
+        Self {
+            is_for_leaders,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn following(script: RoundScript) -> Self {
+        Self {
+            script: Some(script),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn has_begun(&self) -> bool {
         !self.rounds.is_empty()
     }
@@ -198,7 +222,14 @@ impl Rotation {
         let (now_us, scale_us) = (context.time_us, run.lengths.scale_us);
         let (began_us, round) = match (self.phase, self.rounds.last()) {
             (Phase::Over, _) => return Plan::new(),
+            _ if self.script.as_ref().is_some_and(|it| now_us < it.begin_us) => return Plan::new(),
             (Phase::Acknowledged, _) => return self.read_back(scale_us, context),
+            // The new leader must become known first.
+            (Phase::ReadBack(NodeSet::EMPTY), _)
+                if self.is_for_leaders && now_us < self.since_us + LEADER_POLL_US =>
+            {
+                return Plan::new();
+            }
             (Phase::Done | Phase::ReadBack(NodeSet::EMPTY), _) | (_, None) => {
                 return self.next_round(now_us + DELAY_US, None, run, context);
             }
@@ -258,7 +289,7 @@ impl Rotation {
         }
     }
 
-    /// Reads at all nodes. A paused node must find its read waiting as it resumes.
+    /// Reads at all nodes. A paused node must find its read and an update waiting as it resumes.
     fn read_back(&mut self, scale_us: u64, context: &NemesisContext) -> Plan {
         let mut at_us = context.time_us + DELAY_US;
         self.request(at_us, self.away().iter(), 0);
@@ -271,6 +302,7 @@ impl Rotation {
                     nodes: self.away().iter().collect(),
                 },
             ));
+            self.request(at_us, self.away().iter(), 1);
             at_us += 2 * QUEUE_US;
         }
 
@@ -295,7 +327,8 @@ impl Rotation {
 
         match (call.lane, round.ending, round.aimed_crash) {
             (MESSAGE_LANE, Ending::Messages(_), _) => {
-                self.next_round(context.time_us, None, run, context)
+                // The faults begin at a timer, so that a script can repeat them without the call.
+                self.next_round(context.time_us + 1, None, run, context)
             }
             (DISK_LANE, _, Some(loss)) => {
                 let (at_us, nodes) = (context.time_us + QUICK_RESTART_US, || [call.node].into());
@@ -330,12 +363,35 @@ impl Rotation {
     ) -> Plan {
         let is_warm = run.allowed.time_scale_us.is_some();
         self.has_stalled = false;
-        if is_warm && self.rounds.len() >= ROUNDS || at_us >= run.allowed.end_us {
+        let count = if self.is_for_leaders {
+            LEADER_ROUNDS
+        } else {
+            ROUNDS
+        };
+        let is_complete = self
+            .script
+            .as_ref()
+            .map_or(is_warm && self.rounds.len() >= count, RoundScript::is_empty);
+        if is_complete || at_us >= run.allowed.end_us {
             return self.finish(at_us);
         }
 
-        let mut round = if is_warm || self.has_begun() {
-            RotationRound::draw(self.away(), damaged, run, context)
+        let mut round = if let Some(given) = self.script.as_mut().and_then(RoundScript::take_round)
+        {
+            given
+        } else if self.is_for_leaders && self.has_begun() {
+            let leader = context
+                .leaders
+                .iter()
+                .copied()
+                .find(|it| self.majority.contains(*it));
+            let followers = self.majority.without(leader.into_iter().collect());
+            RotationRound {
+                ending: Ending::ReadBack,
+                ..RotationRound::draw(self.away(), followers, run, context)
+            }
+        } else if is_warm && !self.is_for_leaders || self.has_begun() {
+            RotationRound::draw(self.away(), damaged.into_iter().collect(), run, context)
         } else {
             RotationRound::healed()
         };
@@ -367,7 +423,13 @@ impl Rotation {
         } else {
             members
         };
-        self.request(at_us + DELAY_US, readers.iter(), 0);
+        if self
+            .script
+            .as_ref()
+            .is_none_or(|it| self.rounds.len() >= it.quiet_rounds)
+        {
+            self.request(at_us + DELAY_US, readers.iter(), 0);
+        }
         self.update(
             at_us + DELAY_US,
             if self.has_refusals { 1 } else { round.updates },

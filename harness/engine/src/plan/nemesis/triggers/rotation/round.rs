@@ -86,10 +86,10 @@ impl RotationRound {
         }
     }
 
-    /// Draws the round after one whose minority was `returning`. A `damaged` node stays in the majority if it can.
+    /// Draws the round after one whose minority was `returning`. The `spared` nodes stay in the majority if they can.
     pub(super) fn draw(
         returning: NodeSet,
-        damaged: Option<NodeId>,
+        spared: NodeSet,
         run: &mut Shared,
         context: &NemesisContext,
     ) -> Self {
@@ -102,7 +102,7 @@ impl RotationRound {
         nodes.sort_by_key(|it| {
             (
                 Some(*it) == first || is_limited && returning.contains(*it),
-                Some(*it) == damaged,
+                spared.contains(*it),
             )
         });
 

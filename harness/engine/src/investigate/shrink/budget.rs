@@ -1,0 +1,93 @@
+//! The limits on shrinking, and the account of what it has spent.
+//!
+//! Attempts run in parallel, but are charged as if they had run in order. So a limit on attempts or work ends the
+//! shrinking at the same candidate on every machine.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use tracing::trace;
+
+use super::Shrinker;
+use super::trials::in_parallel;
+use crate::judge::Outcomes;
+use crate::plan::script::Script;
+use crate::subject::Attempt;
+use crate::util::log::SHRINKER;
+
+/// The limits of an investigation.
+#[derive(Clone, Copy)]
+pub struct Budget<'a> {
+    /// The most candidates that shrinking a script may try.
+    pub attempts_max: usize,
+    /// The most [work](crate::run::feedback::Feedback::work) that their runs may cost.
+    pub work_max: u64,
+    /// Ends the shrinking, which keeps the smallest run so far.
+    pub stop: &'a dyn Fn() -> bool,
+    /// Ends the measurement of when that run went wrong.
+    pub is_spent: &'a dyn Fn() -> bool,
+    /// Ends everything, including the few runs that identify and describe the failure.
+    pub interrupted: &'a dyn Fn() -> bool,
+}
+
+impl<'a> Budget<'a> {
+    /// Returns a budget without any limit but `stop`.
+    pub fn until(stop: &'a dyn Fn() -> bool) -> Self {
+        Self {
+            attempts_max: usize::MAX,
+            work_max: u64::MAX,
+            stop,
+            is_spent: stop,
+            interrupted: stop,
+        }
+    }
+}
+
+/// Returns a numbered candidate's script, its variation, and for how long its run is like others.
+type Candidate<'a> = dyn Fn(usize) -> (Script, u64, u64) + Sync + 'a;
+
+impl Shrinker<'_> {
+    /// Returns whether this percentage of the attempts or of the work is spent.
+    pub(super) fn has_spent(&self, percent: u64) -> bool {
+        let reaches = |spent: u64, limit: u64| 100 * spent >= limit.saturating_mul(percent);
+        reaches(self.state.tried as u64, self.attempts_max as u64)
+            || reaches(self.work, self.work_max)
+    }
+
+    /// Runs `count` candidates, and returns the first that fails within the budget. Runs of later ones are cancelled.
+    pub(super) fn run_batch(
+        &mut self,
+        count: usize,
+        candidate: &Candidate<'_>,
+    ) -> Option<(usize, (Attempt, Outcomes))> {
+        let count = count.min(self.attempts_max - self.state.tried);
+        let (trials, left) = (self.trials, self.work_max.saturating_sub(self.work));
+        let meters = Vec::from_iter((0..count).map(|_| AtomicU64::new(0)));
+        let work_before = |index: usize| -> u64 {
+            meters[..index]
+                .iter()
+                .map(|it| it.load(Ordering::Relaxed))
+                .sum()
+        };
+
+        let found = in_parallel(
+            trials.subject.jobs(),
+            count,
+            self.stop,
+            &|index, cancelled| {
+                let (script, variation, shared_us) =
+                    (work_before(index) < left).then(|| candidate(index))?;
+                trials.failing(&script, variation, shared_us, &meters[index], cancelled)
+            },
+        );
+        let found = found.filter(|it| work_before(it.0) < left);
+
+        let needed = found.as_ref().map_or(count, |it| it.0 + 1);
+        let tried = (0..needed).take_while(|it| work_before(*it) < left).count();
+        if found.is_some() || !(self.stop)() {
+            self.state.tried += tried;
+            self.work += work_before(tried);
+        }
+        trace!(target: SHRINKER, candidates = tried - usize::from(found.is_some()), work = self.work, "reject");
+        found
+    }
+}
