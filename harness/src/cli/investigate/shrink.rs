@@ -68,11 +68,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "MODE", default_value = "on")]
     search: OnOff,
 
-    /// Start no new attempt after this much wall time, and report the smallest run so far
+    /// Start no new attempt after this much wall time, and report the smallest run so far. For an audit in virtual time, the default is a fixed amount of work instead
     #[arg(long, alias = "shrink-budget", value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
     budget: Duration,
 
-    /// For an audit in virtual time, stop after this many runs instead of after the default --budget
+    /// For an audit in virtual time, stop after this many runs instead of after the default amount of work
     #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS", help_heading = LIMITS)]
     shrink_runs: Option<usize>,
 
@@ -237,11 +237,13 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     let recorded = recorded_audit(folder)?;
     let seed = recorded.seed;
     let workload = recorded.run.plan;
+    let environment = recorded.environment.clone();
     let (mut job, process) = Job::of_world(recorded, resolved)?;
+    job.environment = environment;
     job.seeds.seed = Some(seed);
     job.workload = Some(workload);
     job.answer.shrink = Effort::On;
-    let has_budget = args.shrink_runs.is_none() || !resolved.is_default("budget");
+    let has_budget = !resolved.is_default("budget");
     job.answer.shrink_budget = has_budget.then_some(args.budget);
     job.answer.shrink_runs = args.shrink_runs;
     job.parallel_runs = args.jobs;

@@ -126,7 +126,7 @@ pub(crate) struct AnswerArgs {
     #[arg(env = "TRIBUNAL_SHRINK")]
     pub(crate) shrink: Effort,
 
-    /// Stop shrinking a failure after this time [default: 20s; 60s for real programs in virtual time]
+    /// Stop shrinking a failure after this time [default: 20s; in virtual time, a fixed amount of work, about a CPU-minute]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
     pub(crate) shrink_budget: Option<Duration>,
 

@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tribunal_audit::world::RecordedAudit;
+use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_histories::SortedMap;
 
@@ -59,6 +59,8 @@ pub(crate) struct Job {
     pub(crate) workload: Option<usize>,
     /// The number of parallel runs of an audit.
     pub(crate) parallel_runs: Option<u16>,
+    /// The variables of its worlds, if they must repeat a recorded run.
+    pub(crate) environment: Option<Environment>,
     needs_virtual_time: bool,
     /// The command line and the flags of the parent, which the run folder records.
     arguments: Vec<String>,
@@ -74,6 +76,7 @@ impl Job {
             parameters: Vec::new(),
             workload: None,
             parallel_runs: None,
+            environment: None,
             needs_virtual_time: false,
             arguments: parent.arguments.clone(),
             flags: parent.flags.clone(),
@@ -193,6 +196,9 @@ impl Job {
     }
 
     fn run_audit(self, mut plan: AuditPlan, mut resolved: Resolved) -> Result<Exit> {
+        if let Some(environment) = self.environment.clone() {
+            environment.adopt();
+        }
         if self.needs_virtual_time {
             plan = plan.for_worlds();
         }
