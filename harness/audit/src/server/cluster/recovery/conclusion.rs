@@ -11,10 +11,9 @@ use tribunal_virtual_time::threads;
 
 use super::Recovery;
 use super::patience::can_prove_stall;
-use crate::config::reply::MISSING_PART;
 use crate::embedded;
 use crate::platform::hosts::host_of_node;
-use crate::server::client::results::shows_data;
+use crate::server::client::advice::mistake_in_reads;
 use crate::server::cluster::Cluster;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
 use crate::server::failure::failed;
@@ -104,7 +103,7 @@ impl Recovery<'_> {
         let hang = run
             .recovery
             .failures()
-            .find(|it| it.part == Part::FinalReads)?;
+            .find(|it| matches!(it.part, Part::FinalReads | Part::FinalOperation(_)))?;
 
         let mut functions = self
             .final_calls()
@@ -112,28 +111,15 @@ impl Recovery<'_> {
             .map(|it| usual_name(it.1.function));
         let undefined =
             functions.find(|name| *name != CRASH && !tables.operation.contains_key(*name));
-        if let Some(name) = undefined.filter(|_| plan.uses_operation_tables()) {
+        if let Some(name) =
+            undefined.filter(|_| hang.part == Part::FinalReads && plan.uses_operation_tables())
+        {
             return Some(format!(
                 "the subject file has no [operation.{name}], which the final reads need"
             ));
         }
 
-        let has_read_data = run
-            .log
-            .events()
-            .iter()
-            .filter(|it| it.kind == Kind::Ok)
-            .any(|it| {
-                let operation = plan.declarations().of(&it.function);
-                !operation.is_update(&it.value) && shows_data(operation, &it.value)
-            });
-        let error = hang
-            .detail
-            .as_ref()
-            .filter(|it| it.starts_with(MISSING_PART) && !has_read_data)?;
-        Some(format!(
-            "no read has returned data, so check `result` in the subject file: {error}"
-        ))
+        mistake_in_reads(plan, run.log.events(), hang.detail.as_ref()?)
     }
 }
 
