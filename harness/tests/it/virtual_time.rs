@@ -148,7 +148,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     let flags = "--faults kill --time-limit 3 --rate 100 --seeds 0..5";
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
-        "✗ INVALID  stale read",
+        "✗ INVALID  lost write",
         " to 1 fault; ",
         "  kill n1",
         "shrunk     tribunal replay ",

@@ -41,10 +41,7 @@ impl MarkedOperations {
         let wrong = wrong.and_then(|invoked| history.operation(invoked));
         let mut all = culprits(history, counterexample);
         let anomaly = Anomaly::of(history, verdict);
-        let has_several_suspects = matches!(
-            anomaly,
-            Some(Anomaly::ContradictoryReads { .. } | Anomaly::Unconverged { .. })
-        );
+        let reads_differ = matches!(anomaly, Some(Anomaly::ContradictoryReads { .. }));
         let mut sources = anomaly.map_or_else(Vec::new, |it| it.sources(history, &all));
         // The steps of a failure end with the wrong answer.
         sources
@@ -59,7 +56,7 @@ impl MarkedOperations {
         operations.sort_by_key(|operation| operation.invoked);
         let is_final_read = |it: &Operation| history.function(it.function) == "final-read";
         let is_disagreement = matches!(counterexample, Counterexample::Tables { .. })
-            || has_several_suspects
+            || reads_differ
             || operations.iter().all(is_final_read);
         let is_wrong_known = match counterexample {
             // A user's invariant may be broken by any node, and long before a correct read shows it.
@@ -68,7 +65,7 @@ impl MarkedOperations {
             }
             Counterexample::Cluster { .. } | Counterexample::Tables { .. } => false,
             // The earlier read may be the wrong one, and the later one only reveals that.
-            _ => !has_several_suspects,
+            _ => !reads_differ,
         };
 
         Self {
