@@ -169,6 +169,13 @@ impl Generator for Routed {
             call,
             ..
         } = match self.workload.next(now_us) {
+            Next::Operation(it) if it.thread < self.clients && state.routes.skips(&it.call) => {
+                self.workload
+                    .complete(now_us, it.thread, Kind::Fail, &Value::Nil);
+                return Next::Pending {
+                    until_us: Some(now_us + 1),
+                };
+            }
             Next::Operation(invocation) => invocation,
             Next::Pending { until_us } => {
                 return Next::Pending {

@@ -17,6 +17,10 @@ use crate::server::recovery::{Ended, text_of};
 const STAY_MIN: u32 = 2;
 const STAY_MAX: u32 = 16;
 
+/// After this many failures without any success, only one in so many operations of a kind is made.
+const TRIES_MIN: u32 = 8;
+const RETRY_EVERY: u32 = 8;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Access {
     Read,
@@ -45,6 +49,8 @@ pub(super) struct Routes {
     detours: BTreeMap<(usize, Access), Detour>,
     /// The operations that have succeeded. The system may lack the others.
     working: BTreeSet<(Access, &'static str)>,
+    /// The number of times that each of the others has failed since the cluster began to serve, or was left out.
+    missing: BTreeMap<&'static str, u32>,
     /// The node that has accepted the last update, unless it has refused one since.
     accepting: Option<NodeId>,
     /// True if another node has refused an update meanwhile.
@@ -86,6 +92,15 @@ impl Routes {
             .map_or(home, |it| it.node)
     }
 
+    /// Returns whether to leave out an operation that the system seems to lack. It is still tried now and then.
+    pub(super) fn skips(&mut self, call: &Call) -> bool {
+        let has_worked = self.working.contains(&(self.access(call), call.function));
+        let count = self.missing.entry(call.function).or_default();
+        let skips = !has_worked && *count > TRIES_MIN && !count.is_multiple_of(RETRY_EVERY);
+        *count += u32::from(skips);
+        skips
+    }
+
     /// Returns the only node that accepts updates, if the others refuse them.
     pub(super) fn leader(&self) -> Option<NodeId> {
         self.accepting.filter(|_| self.has_followers)
@@ -97,6 +112,9 @@ impl Routes {
         let (access, node) = (self.access(&ended.call), ended.node);
         if ended.kind == Kind::Ok {
             return self.record_success(client, ended, is_shared);
+        }
+        if ended.kind == Kind::Fail && self.working.iter().any(|it| it.0 == access) {
+            *self.missing.entry(ended.call.function).or_default() += 1;
         }
         if ended.kind == Kind::Info || ended.is_timeout || is_shared {
             self.detours.remove(&(client, access));
