@@ -253,7 +253,7 @@ impl Args {
 
         // `tribunal serve` lists the audit from now on.
         let listed = RunFolder::at(&self.answer.out, directory.clone(), Default::default());
-        let tried = if has_clients && !has_containers {
+        let tried = if has_clients && !has_containers && !audit.settings.has_fixed_ports() {
             worlds[0].try_out(seed, &stop)
         } else {
             worlds[0].try_start(seed, &stop)
