@@ -55,8 +55,12 @@ fn shrinking_continues_from_the_shrunk_run() {
         place.json("verdict.json")["findings"][0]["shrinking"]["to"].as_u64()
     };
 
+    let variables = || place.json(&format!("nodes/{BRANCH}/world.json"))["variables"].take();
+    let recorded = variables();
+
     let left = shrink("shrink");
     assert!(left.is_some());
+    assert_eq!(variables(), recorded);
     assert_eq!(shrink("shrink --budget 1ms"), left);
 }
 

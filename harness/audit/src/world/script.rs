@@ -400,3 +400,30 @@ pub(crate) fn keep_script(
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tribunal_histories::Value;
+
+    use super::*;
+
+    #[test]
+    fn an_operation_whose_client_has_to_start_keeps_the_time_of_its_call() {
+        let mut log = RunLog::new(false);
+        log.note_call(8, 100);
+        log.note_call(0, 100);
+        for (process, at_ns) in [(0, 100_000), (8, 900_000)] {
+            log.now_ns = Some(at_ns);
+            log.invoke(process, &Call::new("read", Value::Nil, Value::Nil));
+        }
+
+        let operations = operations_of(&log, usize::MAX, 48);
+
+        assert!(
+            operations
+                .iter()
+                .map(|it| (it.thread, it.at_us))
+                .eq([(8, 100), (0, 100)])
+        );
+    }
+}

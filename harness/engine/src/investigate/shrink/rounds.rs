@@ -12,6 +12,8 @@
 //! its own families of faults.
 
 mod candidates;
+#[cfg(test)]
+mod tests;
 
 use tracing::debug;
 

@@ -16,7 +16,7 @@ use crate::subject::Observed;
 /// Forty writes and three partitions. A run fails if the function says so.
 struct Fake(fn(&Script, u64) -> bool, Option<Affinity>);
 
-fn failing_run() -> Outcomes {
+pub(super) fn failing_run() -> Outcomes {
     let counterexample = Counterexample::Cluster {
         step: 0,
         nodes: Vec::new(),
@@ -29,7 +29,7 @@ fn failing_run() -> Outcomes {
     }
 }
 
-fn write(number: i64) -> ScriptedOperation {
+pub(super) fn write(number: i64) -> ScriptedOperation {
     ScriptedOperation {
         at_us: 1_000 * number as u64,
         thread: number as usize % 4,

@@ -6,7 +6,7 @@ use tribunal_histories::{Kind, Value};
 
 use super::*;
 use crate::plan::generator::Interpreter;
-use crate::plan::nemesis::{NextFault, Progress, Selection};
+use crate::plan::nemesis::{Ending, NextFault, Progress, RotationRound, RoundScript, Selection};
 use crate::plan::workload::{self, Entry};
 
 const DEPTH: Depth = Depth {
@@ -53,13 +53,8 @@ fn warm_run(selection: &str, operations_max: usize) -> WarmRun {
     WarmRun::new(options, operations)
 }
 
-/// Warms up a model of three nodes. It is led by n2, elects a leader in 700 ms, restarts a node in 200 ms, and takes a
-/// snapshot after every 120 updates. Returns the measurements and the faults.
-fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
-    let mut run = warm_run(selection, operations_max);
-    let (mut clients, mut nemesis) = (Interpreter::new(run.generator(), 6, 0), Nemesis::default());
-
-    let mut context = NemesisContext {
+fn healthy() -> NemesisContext {
+    NemesisContext {
         time_us: 0,
         nodes: 3,
         leaders: Vec::new(),
@@ -67,7 +62,16 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
         paused: BTreeSet::new(),
         recovering: BTreeSet::new(),
         progress: Progress::default(),
-    };
+    }
+}
+
+/// Warms up a model of three nodes. It is led by n2, elects a leader in 700 ms, restarts a node in 200 ms, and takes a
+/// snapshot after every 120 updates. Returns the measurements and the faults.
+fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
+    let mut run = warm_run(selection, operations_max);
+    let (mut clients, mut nemesis) = (Interpreter::new(run.generator(), 6, 0), Nemesis::default());
+
+    let mut context = healthy();
     let (mut serves_from_us, mut updates, mut faults) = ([0; 3], 0, Vec::new());
     loop {
         context.time_us += 1_000;
@@ -157,4 +161,43 @@ fn a_race_reads_updates_back_at_once() {
         count
     };
     assert!(prompt_reads(Vec::new()) > 20 + prompt_reads(vec![Technique::ReadBack]));
+}
+
+#[test]
+fn a_scripted_rotation_follows_its_rounds_and_then_draws_from_its_families() {
+    let given = RotationRound {
+        updates: 2,
+        ending: Ending::Time(50_000),
+        ..RotationRound::default()
+    };
+    let script = RoundScript {
+        scale_us: 100_000,
+        begin_us: 70_000,
+        rounds: vec![given.clone()],
+        drawn_rounds: 1,
+        families: vec!["pause".to_owned()],
+        ..RoundScript::default()
+    };
+    let warm = warm_run("partition,pause", usize::MAX);
+    let mut run = ScriptedRotation::new(warm.options.clone(), warm.generator(), script);
+
+    let (mut nemesis, mut recording) = (Nemesis::default(), None);
+    for time_us in (0..1_000_000).step_by(1_000) {
+        run.poll(
+            &mut nemesis,
+            &NemesisContext {
+                time_us,
+                ..healthy()
+            },
+        );
+        nemesis.record_rounds(&mut recording);
+    }
+
+    let recorded = recording.unwrap();
+    assert_eq!(recorded.times_us, [70_100, 121_100]);
+    assert_eq!(recorded.rounds[0], given);
+    assert!(matches!(
+        recorded.rounds[1].faults[..],
+        [(0, Fault::Pause { .. })]
+    ));
 }
