@@ -16,16 +16,23 @@ use crate::config::reply::{MISSING_PART, parse_body};
 use crate::config::settings::Settings;
 use crate::config::tables::client::templates;
 use crate::output::shown;
-use crate::server::plan::Plan;
 
 /// The most words of a message that are suggested for a list.
 const WORDS_MAX: usize = 6;
 
+/// The client of one workload.
+#[derive(Clone, Copy)]
+pub(crate) struct ClientSetup<'a> {
+    pub(crate) settings: &'a Settings,
+    pub(crate) workload: &'a str,
+    /// True if `[operation]` tables describe its requests.
+    pub(crate) uses_tables: bool,
+}
+
 /// Shows the request of an operation with its error.
-pub(crate) fn exchange(plan: &Plan, event: &EventRecord, error: &str) -> String {
+pub(crate) fn exchange(client: ClientSetup<'_>, event: &EventRecord, error: &str) -> String {
     let call = json!({"f": usual_name(&event.function), "key": event.key, "value": event.value});
-    let request =
-        request(&plan.settings, plan.workload.name, &call).filter(|_| plan.uses_operation_tables());
+    let request = request(client.settings, client.workload, &call).filter(|_| client.uses_tables);
     format!(
         "`{}` got '{error}'",
         request.unwrap_or_else(|| shown(&call.to_string()))
@@ -33,9 +40,19 @@ pub(crate) fn exchange(plan: &Plan, event: &EventRecord, error: &str) -> String 
 }
 
 /// Explains why reads keep ending with this error, if the events show that the subject file may be to blame.
-pub(crate) fn mistake_in_reads(plan: &Plan, events: &[EventRecord], error: &str) -> Option<String> {
-    let reply = QuotedReply::of(error).filter(|_| plan.uses_operation_tables())?;
-    let declared = |event: &EventRecord| plan.declarations().of(&event.function);
+pub(crate) fn mistake_in_reads(
+    client: ClientSetup<'_>,
+    events: &[EventRecord],
+    error: &str,
+) -> Option<String> {
+    let reply = QuotedReply::of(error).filter(|_| client.uses_tables)?;
+    let declared = |event: &EventRecord| {
+        client
+            .settings
+            .tables
+            .declarations(client.workload)
+            .of(&event.function)
+    };
     let is_read = |event: &&EventRecord| !declared(event).is_update(&event.value);
     let has_error = |event: &&EventRecord| {
         event
@@ -51,7 +68,10 @@ pub(crate) fn mistake_in_reads(plan: &Plan, events: &[EventRecord], error: &str)
     };
 
     let failed = events.iter().rfind(has_error)?;
-    let (function, exchange) = (usual_name(&failed.function), exchange(plan, failed, error));
+    let (function, exchange) = (
+        usual_name(&failed.function),
+        exchange(client, failed, error),
+    );
     let has_data = |event: &EventRecord| {
         event.kind == Kind::Ok && is_read(&event) && shows_data(declared(event), &event.value)
     };
@@ -65,7 +85,7 @@ pub(crate) fn mistake_in_reads(plan: &Plan, events: &[EventRecord], error: &str)
         && successes().next().is_none()
         && events.iter().any(|it| it.kind == Kind::Ok);
     if is_missing && !events.iter().any(has_data) || never_works {
-        let remedy = remedy(&plan.settings, function, error);
+        let remedy = remedy(client.settings, function, error);
         return Some(format!(
             "no read has returned data: {exchange}; {remedy}, and see `tribunal logs`"
         ));
@@ -75,7 +95,7 @@ pub(crate) fn mistake_in_reads(plan: &Plan, events: &[EventRecord], error: &str)
         declared(failed).returns,
         Returns::NumberOrNull | Returns::NumbersOrNull
     );
-    let is_unlisted = plan
+    let is_unlisted = client
         .settings
         .tables
         .operation

@@ -33,6 +33,7 @@ use tribunal_report::progress::note;
 pub(crate) use self::seeds::RunProfile;
 pub use self::seeds::{SearchOptions, Technique};
 use super::ablation::EvidenceSource;
+use super::client::advice::ClientSetup;
 use super::cluster::clients::thread::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
 use super::controls::Trial;
@@ -186,6 +187,14 @@ impl Plan {
     /// Returns whether the subject file defines the workload.
     pub(crate) fn has_own_workload(&self) -> bool {
         self.settings.own_workload(self.workload).is_some()
+    }
+
+    pub(crate) fn client_setup(&self) -> ClientSetup<'_> {
+        ClientSetup {
+            settings: &self.settings,
+            workload: self.workload.name,
+            uses_tables: self.uses_operation_tables(),
+        }
     }
 
     /// Returns the node of each client.

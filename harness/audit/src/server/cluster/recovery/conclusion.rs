@@ -119,7 +119,7 @@ impl Recovery<'_> {
             ));
         }
 
-        mistake_in_reads(plan, run.log.events(), hang.detail.as_ref()?)
+        mistake_in_reads(plan.client_setup(), run.log.events(), hang.detail.as_ref()?)
     }
 }
 

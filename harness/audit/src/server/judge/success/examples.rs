@@ -29,7 +29,7 @@ impl Attempt {
 
     /// Shows the request, its reply, and what to change.
     fn explain(&self, plan: &Plan) -> String {
-        let exchange = advice::exchange(plan, &self.call, &self.error);
+        let exchange = advice::exchange(plan.client_setup(), &self.call, &self.error);
         let remedy = if plan.uses_operation_tables() {
             &advice::remedy(&plan.settings, self.function(), &self.error)
         } else {
