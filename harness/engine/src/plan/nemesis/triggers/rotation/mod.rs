@@ -45,6 +45,9 @@ const DELAY_US: u64 = 100;
 /// The time in which a request reaches a paused node, even if its client has to start.
 const QUEUE_US: u64 = 10_000;
 
+/// The number of updates that wait for it. It handles the first while it learns of its successor.
+const QUEUED_UPDATES: u64 = 4;
+
 /// The longest round in time scales, until the cluster has shown that it needs more.
 const ROUND_SCALES: u64 = 3;
 
@@ -289,7 +292,7 @@ impl Rotation {
         }
     }
 
-    /// Reads at all nodes. A paused node must find its read and an update waiting as it resumes.
+    /// Reads at all nodes. A paused node must find its read and some updates waiting as it resumes.
     fn read_back(&mut self, scale_us: u64, context: &NemesisContext) -> Plan {
         let mut at_us = context.time_us + DELAY_US;
         self.request(at_us, self.away().iter(), 0);
@@ -302,7 +305,7 @@ impl Rotation {
                     nodes: self.away().iter().collect(),
                 },
             ));
-            self.request(at_us, self.away().iter(), 1);
+            self.request(at_us, self.away().iter(), QUEUED_UPDATES);
             at_us += 2 * QUEUE_US;
         }
 
