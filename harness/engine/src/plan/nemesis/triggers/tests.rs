@@ -118,7 +118,7 @@ fn a_search_reaches_every_class_that_it_calls_possible() {
         let allowed = allowed("partition,kill,pause,disk,full-disk,clock,packet", nodes);
         assert!(coverage(&allowed, 1).untried().len() > 10);
 
-        let coverage = coverage(&allowed, 128);
+        let coverage = coverage(&allowed, 384);
         assert!(coverage.untried().is_empty(), "{:?}", coverage.untried());
     }
 }

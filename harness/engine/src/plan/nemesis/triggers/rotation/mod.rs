@@ -226,6 +226,7 @@ impl Rotation {
         let (began_us, round) = match (self.phase, self.rounds.last()) {
             (Phase::Over, _) => return Plan::new(),
             _ if self.script.as_ref().is_some_and(|it| now_us < it.begin_us) => return Plan::new(),
+            (_, Some((began_us, _))) if now_us < *began_us => return Plan::new(),
             (Phase::Acknowledged, _) => return self.read_back(scale_us, context),
             // The new leader must become known first.
             (Phase::ReadBack(NodeSet::EMPTY), _)
@@ -322,19 +323,21 @@ impl Rotation {
         run: &mut Shared,
         context: &NemesisContext,
     ) -> Plan {
-        let (Phase::Step, Some((_, round)), false) =
+        let (Phase::Step, Some((began_us, round)), false) =
             (self.phase, self.rounds.last(), self.has_stalled)
         else {
             return Plan::new();
         };
 
+        // The next round must not overtake the faults of this one.
+        let now_us = context.time_us.max(*began_us);
         match (call.lane, round.ending, round.aimed_crash) {
             (MESSAGE_LANE, Ending::Messages(_), _) => {
                 // The faults begin at a timer, so that a script can repeat them without the call.
-                self.next_round(context.time_us + 1, None, run, context)
+                self.next_round(now_us + 1, None, run, context)
             }
             (DISK_LANE, _, Some(loss)) => {
-                let (at_us, nodes) = (context.time_us + QUICK_RESTART_US, || [call.node].into());
+                let (at_us, nodes) = (now_us + QUICK_RESTART_US, || [call.node].into());
                 let mut faults = vec![
                     (
                         at_us,
