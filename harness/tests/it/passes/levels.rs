@@ -46,6 +46,15 @@ fn an_accepted_stale_read_hides_neither_a_loss_nor_a_hang() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn refusing_all_updates_fixes_nothing() {
+    store("").run_all(
+        "1 audit store.toml --faults none --rate 60 => --level stale-reads
+         2 replay --set bug=refuses => no update succeeded",
+    );
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn an_invalid_run_does_not_wait_for_a_node_that_hangs() {
     let place = store("");
     place.write("store.toml", STORE.replace("faults.recovery_ms", "#"));

@@ -22,6 +22,7 @@ use crate::plan::nemesis::{MemberChange, log_uniform};
 use crate::plan::script::parts::Part;
 use crate::plan::script::{Script, ScriptedOperation};
 use crate::plan::stream::Stream;
+use crate::run::coverage::{Operations, TRIES};
 use crate::subject::{Attempt, Observed, Scripted};
 
 /// The result of [`search_near`].
@@ -74,6 +75,7 @@ pub fn search_near(
         if fails(&run) {
             return Some((attempt, run));
         }
+        lock().count_operations(subject, &run);
         lock().add(number, &run, evidence, subject.script_of(seed, attempt));
         if subject.has_real_programs()
             && let Some(node) = unrecovered_node(&run, &script)
@@ -174,6 +176,8 @@ struct Seen {
     /// True if the last run has no verdict, and some of its operations did not succeed.
     lacks_success: bool,
     valid: usize,
+    reads: Operations,
+    updates: Operations,
     checks: Checks,
     evidence: Evidence,
     reasons: BTreeSet<(usize, String)>,
@@ -185,6 +189,23 @@ struct Seen {
 }
 
 impl Seen {
+    /// Counts the reads and updates of a run, apart from those that a healthy system may refuse.
+    fn count_operations(&mut self, subject: &dyn Scripted, run: &Outcomes) {
+        if !subject.has_real_programs() {
+            return;
+        }
+
+        let declarations = subject.declarations();
+        for (function, ended) in &run.faults.operations {
+            let operation = declarations.of(function);
+            if operation.never_updates() {
+                self.reads += *ended;
+            } else if ended.ok > 0 || !operation.may_be_refused() {
+                self.updates += *ended;
+            }
+        }
+    }
+
     fn add(
         &mut self,
         number: usize,
@@ -238,6 +259,12 @@ impl Seen {
         {
             let why = "one of its changes of members was not possible; check `min` and `spares`"
                 .to_owned();
+            return State::Undecided { why };
+        }
+        // A program that refuses everything cannot show the failure either.
+        let mut kinds = [("read", self.reads), ("update", self.updates)].into_iter();
+        if let Some((kind, ended)) = kinds.find(|it| it.1.ok == 0 && it.1.total() >= TRIES) {
+            let why = format!("no {kind} succeeded in {} attempts", ended.total());
             return State::Undecided { why };
         }
         if !self.has_trigger_of(script) {

@@ -41,6 +41,8 @@ def answer(path: str) -> str:
         return " ".join(log)
     if "/" not in path:
         return dict(entry.split("/") for entry in log).get(path, "null")
+    if bug == "refuses":
+        raise ConnectionError
     if index:
         return ask_leader(path)
 
