@@ -12,6 +12,9 @@ use crate::output::shown;
 /// The beginning of the error for a path that selects nothing. Histories store it.
 pub(crate) const MISSING_PART: &str = "the reply has no";
 
+/// The placeholder that the `result` of an operation may have.
+pub(crate) const KEY: &str = "{key}";
+
 const HEADERS: &str = "headers";
 const EQUALS: &str = " == ";
 const MATCHES: &str = " ~ ";
@@ -194,6 +197,12 @@ impl<'a> ReplyPath<'a> {
                 "cannot parse `{text}`; expected a path such as `reply`, `reply.value`, `reply.items?.0 as base64` or `reply ~ VALUE (.*)`"
             )
         })?;
+        if steps.contains('{') {
+            return Err(format!(
+                "cannot fill in `{text}`; the only placeholder in a path is `{KEY}`, in the `result` of an operation"
+            ));
+        }
+
         Ok(Self {
             steps,
             pattern,

@@ -12,7 +12,7 @@ use super::schedule::Names;
 use crate::config::database::url::Protocol;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 use crate::config::operations::operations;
-use crate::config::reply::{Condition, ReplyPath};
+use crate::config::reply::{Condition, KEY, ReplyPath};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -388,10 +388,13 @@ impl ClientTable {
             ensure(matches!(operation.form, Value::Map(_)), name, why)?;
         }
 
-        let result = operation
+        let filled = operation
             .result
+            .as_ref()
+            .map(|it| (it, it.get_ref().replace(KEY, "x")));
+        let result = filled
             .iter()
-            .map(|it| (it, ReplyPath::parse_with_headers(it.get_ref())));
+            .map(|(it, path)| (*it, ReplyPath::parse_with_headers(path)));
         let ok_if = operation.ok_if.iter().map(|it| {
             (
                 it,

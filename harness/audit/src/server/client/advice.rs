@@ -217,7 +217,7 @@ impl QuotedReply {
             return Some("404".to_owned());
         }
         self.entry()
-            .filter(|_| conventions::is_absence(&self.message))
+            .filter(|_| self.status < Some(500) && conventions::is_absence(&self.message))
     }
 }
 

@@ -15,7 +15,7 @@ use tribunal_histories::Value;
 use super::conventions;
 use super::error::Error;
 use super::http::Headers;
-use crate::config::reply::{Condition, MISSING_PART, Reply, ReplyPath, parse_body, text_of};
+use crate::config::reply::{Condition, KEY, MISSING_PART, Reply, ReplyPath, parse_body, text_of};
 use crate::config::tables::client::{ClientTable, OperationTable};
 use crate::output::shown;
 
@@ -50,6 +50,7 @@ pub(super) struct Classifier<'a> {
     pub(super) client: &'a ClientTable,
     pub(super) table: &'a OperationTable,
     pub(super) operation: Operation,
+    pub(super) key: &'a str,
     pub(super) headers: &'a Headers,
     pub(super) is_own_workload: bool,
 }
@@ -92,8 +93,9 @@ impl Classifier<'_> {
             .table
             .result
             .as_ref()
-            .map_or("reply", |it| it.get_ref());
-        let result = ReplyPath::parse_with_headers(path).and_then(|it| self.select(&it, body));
+            .map_or("reply", |it| it.get_ref())
+            .replace(KEY, self.key);
+        let result = ReplyPath::parse_with_headers(&path).and_then(|it| self.select(&it, body));
         let (check, value) = (self.check(body), result.as_ref().ok());
         let with_body = |what: &str| format!("{what}: {}", quoted(&text_of(body)));
 

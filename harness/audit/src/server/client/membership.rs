@@ -43,7 +43,7 @@ pub(super) fn ask(tables: &Tables, arguments: &[String]) -> anyhow::Result<()> {
     for line in io::stdin().lines() {
         line?;
         let reply = client.request(&operation, &numbers, declared);
-        let reply = reply.and_then(|it| client.interpret(&operation, declared, &it));
+        let reply = reply.and_then(|it| client.interpret(&operation, &Json::Null, declared, &it));
         let answer = match reply.and_then(|it| lines(action, &it).map_err(Error::Indeterminate)) {
             Ok(lines) => (0, lines.join("\n")),
             Err(Error::Definite(why)) => (REFUSED, why),

@@ -50,7 +50,7 @@ use self::error::Error;
 use self::http::{After, Headers};
 use self::redirect::Target;
 use self::request::{Placeholders, Template};
-use crate::config::reply::{Reply, text_of};
+use crate::config::reply::{KEY, Reply, text_of};
 use crate::config::settings::Settings;
 use crate::config::tables::Tables;
 use crate::config::tables::client::{OperationTable, REDIRECTS};
@@ -181,7 +181,7 @@ impl<'a> Client<'a> {
 
         let mut exchange = None;
         let result = self.request(table, call, operation).and_then(|reply| {
-            let result = self.interpret(table, operation, &reply)?;
+            let result = self.interpret(table, call, operation, &reply)?;
             if may_have_wrong_shape(operation, &result)
                 && let Reply::Success(body) = &reply
             {
@@ -298,6 +298,7 @@ impl<'a> Client<'a> {
     fn interpret(
         &self,
         table: &OperationTable,
+        call: &Json,
         operation: Operation,
         reply: &Reply,
     ) -> Result<Json, Error> {
@@ -314,6 +315,7 @@ impl<'a> Client<'a> {
             client: self.tables.client.get_ref(),
             table,
             operation,
+            key: &self.placeholders(call).fill(KEY).unwrap_or_default(),
             headers: &self.headers,
             is_own_workload: self.tables.workload.contains_key(self.workload),
         };

@@ -31,6 +31,7 @@ read | result = "reply.v", absent = ['"errors":[]', "404"] | {"v":"404","errors"
 read | result = "reply.v?" | {"error":"key not found"} | ok null
 read | result = "reply.v?" | {"error":"leader not found"} | fail
 read | result = "reply ~ VALUE (.*)" | VALUE 3 | ok 3
+read | result = "reply.{key}?" | {"register":3} | ok 3
 read | result = "reply ~ =(.*)" | OK x=3 | ok 3
 read | result = "reply ~ VALUE (.*)", absent = ["NIL"] | NIL | ok null
 read | result = "reply ~ [0-9]+" | ERR try 2 | fail"#;
