@@ -129,7 +129,14 @@ impl AllowedFaults {
         let has_outages = ["partition", "pause", "kill"]
             .iter()
             .any(|it| self.can_hit_one(it));
-        self.nodes >= 3 && self.has_clients && has_outages && self.uses(Technique::Overlap)
+        // A cold run must have each family that the user has named, and the minority would use up `down_max`.
+        let needs_room =
+            self.needs_all && self.time_scale_us.is_none() && self.down_max < self.nodes;
+        self.nodes >= 3
+            && !needs_room
+            && self.has_clients
+            && has_outages
+            && self.uses(Technique::Overlap)
     }
 
     /// Returns the size of the largest minority of this many members that may be away.
