@@ -100,8 +100,9 @@ fn the_tool_accepts_every_command_of_the_pages() {
         ]
         .iter()
         .any(|it| command.starts_with(it));
-        // No test may connect to a database of whoever runs it.
-        let help = if names.contains(command) || lacks_context || command.contains("://") {
+        // No test may connect to a database or a host of whoever runs it.
+        let has_address = command.contains("://") || command.contains("--peers");
+        let help = if names.contains(command) || lacks_context || has_address {
             " --help"
         } else {
             ""
