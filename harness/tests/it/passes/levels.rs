@@ -49,7 +49,8 @@ fn an_accepted_stale_read_hides_neither_a_loss_nor_a_hang() {
 fn refusing_all_updates_fixes_nothing() {
     store("").run_all(
         "1 audit store.toml --faults none --rate 60 => --level stale-reads
-         2 replay --set bug=refuses => no update succeeded",
+         0 keep => kept
+         2 audit store.toml --runs 0 --set bug=refuses => no update succeeded",
     );
 }
 

@@ -231,7 +231,7 @@ fn a_rejoining_node_counts_as_down() {
     audits(
         &place,
         &format!("{subject}down_max = 'minority'"),
-        "0 --faults kill,stop,pause --seeds 1..4",
+        "0 --faults kill,stop,pause --seeds 1..7",
     );
 }
 
