@@ -13,7 +13,7 @@ use crate::invocation::{Ended, Place, send_signal};
 const POLL: Duration = Duration::from_millis(20);
 
 /// The restarts after which a store without a disk has certainly lost a write.
-const RESTARTS: usize = 3;
+const RESTARTS: usize = 6;
 
 /// Interrupts an endless run once its debug log has shown enough faults.
 fn interrupted(place: &Place, flags: &str) -> Ended {
