@@ -14,13 +14,15 @@
 
 mod round;
 mod script;
+mod triggers;
 
 use tracing::debug;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
 pub use self::round::{Ending, RotationRound};
 pub use self::script::RoundScript;
-use super::calls::{CallFilter, CallTrigger, Sites, SystemCall};
+use self::triggers::{DISK_LANE, MESSAGE_LANE, at_message, triggers_of};
+use super::calls::{CallTrigger, SystemCall};
 use super::case_lane::{AHEAD_US, Shared};
 use super::victim::QUICK_RESTART_US;
 use crate::plan::nemesis::context::{NemesisContext, Outcome};
@@ -35,10 +37,6 @@ const LEADER_ROUNDS: usize = 5;
 /// The time in which a runtime learns of a new leader.
 const LEADER_POLL_US: u64 = 250_000;
 
-/// The lanes of the two triggers, after those of any profile.
-const MESSAGE_LANE: usize = 16;
-const DISK_LANE: usize = 17;
-
 /// The delay of faults and operations. They begin at a timer, so that a script can repeat them exactly.
 const DELAY_US: u64 = 100;
 
@@ -47,6 +45,9 @@ const QUEUE_US: u64 = 10_000;
 
 /// The number of updates that wait for it. It handles the first while it learns of its successor.
 const QUEUED_UPDATES: u64 = 4;
+
+/// The part of a time scale in which a returning node works off its backlog. Those messages belong to no election.
+const BACKLOG_DIVISOR: u64 = 8;
 
 /// The longest round in time scales, until the cluster has shown that it needs more.
 const ROUND_SCALES: u64 = 3;
@@ -63,10 +64,6 @@ const PROBE_GAP_MAX_US: u64 = 10_000_000;
 
 /// The number of rounds without a successful update after which the next must have one.
 const IDLE_ROUNDS_MAX: usize = 4;
-
-/// A call of a disk is rare after this many time scales, and one in this many of those is hit.
-const RARE_SCALES: u64 = 2;
-const RARE_ODDS: u64 = 4;
 
 /// Operations that should begin together at one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,6 +108,8 @@ pub(crate) struct Rotation {
     unread: NodeSet,
     /// The size of a burst that waits until some node accepts updates.
     burst: u64,
+    /// True if a trigger counts the messages of this round.
+    is_counting: bool,
     is_insisting: bool,
     has_stalled: bool,
 
@@ -209,7 +208,9 @@ impl Rotation {
                 self.request(ended_us + DELAY_US, node, count);
             }
             Phase::Step if is_update && is_ok => match self.rounds.last().map(|it| it.1.ending) {
-                Some(Ending::Acknowledgement) => self.phase = Phase::Done,
+                Some(Ending::Acknowledgement | Ending::Election(_)) if is_at_majority => {
+                    self.phase = Phase::Done
+                }
                 Some(Ending::ReadBack) if is_current && is_at_majority => {
                     self.slowest_us = self.slowest_us.max(ended_us - self.since_us);
                     self.phase = Phase::Acknowledged;
@@ -270,6 +271,12 @@ impl Rotation {
             return self.next_round(now_us + DELAY_US, None, run, context);
         }
 
+        if let Ending::Election(ordinal) = round.ending
+            && now_us >= began_us + scale_us / BACKLOG_DIVISOR
+            && !std::mem::replace(&mut self.is_counting, true)
+        {
+            self.triggers.push(at_message(ordinal, round.away));
+        }
         if now_us >= self.probe_us {
             self.probe(now_us + DELAY_US, scale_us);
         }
@@ -331,12 +338,12 @@ impl Rotation {
 
         // The next round must not overtake the faults of this one.
         let now_us = context.time_us.max(*began_us);
-        match (call.lane, round.ending, round.aimed_crash) {
-            (MESSAGE_LANE, Ending::Messages(_), _) => {
+        match (call.lane, round.aimed_crash) {
+            (MESSAGE_LANE, _) if self.is_counting => {
                 // The faults begin at a timer, so that a script can repeat them without the call.
                 self.next_round(now_us + 1, None, run, context)
             }
-            (DISK_LANE, _, Some(loss)) => {
+            (DISK_LANE, Some(loss)) => {
                 let (at_us, nodes) = (now_us + QUICK_RESTART_US, || [call.node].into());
                 let mut faults = vec![
                     (
@@ -421,6 +428,7 @@ impl Rotation {
         (self.since_us, self.probe_us) = (at_us, at_us + scale_us / 2);
         (self.untried, self.probes) = (self.majority, round.turn);
         self.triggers = triggers_of(&round, scale_us);
+        self.is_counting = matches!(round.ending, Ending::Messages(_));
 
         // A node that refuses updates would waste a whole burst.
         self.burst = if self.has_refusals { round.updates } else { 0 };
@@ -468,36 +476,4 @@ impl Rotation {
         self.phase = Phase::Over;
         self.ends(at_us, true)
     }
-}
-
-fn triggers_of(round: &RotationRound, scale_us: u64) -> Vec<CallTrigger> {
-    let trigger = |lane, filter, thread_us| CallTrigger {
-        lane,
-        filter,
-        spares: round.away.iter().next(),
-        only: None,
-        is_after: false,
-        thread_us,
-        connection_us: 0,
-    };
-
-    let mut triggers = Vec::new();
-    if let Ending::Messages(ordinal) = round.ending {
-        let filter = CallFilter::Nth {
-            sites: Sites::PEER,
-            silence_us: 0,
-            ordinal,
-        };
-        triggers.push(trigger(MESSAGE_LANE, filter, 0));
-    }
-    if round.aimed_crash.is_some() {
-        let filter = CallFilter::Rare {
-            sites: Sites::DISK,
-            silence_us: RARE_SCALES * scale_us,
-            odds: RARE_ODDS,
-        };
-        // The thread is held until its node has crashed.
-        triggers.push(trigger(DISK_LANE, filter, 3 * QUICK_RESTART_US));
-    }
-    triggers
 }

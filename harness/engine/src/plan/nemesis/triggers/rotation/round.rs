@@ -68,9 +68,12 @@ pub struct RotationRound {
 pub enum Ending {
     /// It sends a message after this many others.
     Messages(u64),
+    /// The same, but the count begins once it has been without a leader for a while. Any update that succeeds shows that
+    /// it has one, and also ends the round.
+    Election(u64),
     /// This many microseconds have passed.
     Time(u64),
-    /// Any update succeeds.
+    /// Any update succeeds at one of its nodes.
     Acknowledgement,
     /// An update of this round succeeds, and each of its nodes then answers a read.
     #[default]
@@ -256,12 +259,21 @@ fn draw_updates(run: &mut Shared) -> u64 {
 
 fn draw_ending(run: &mut Shared) -> Ending {
     let rng = &mut run.rng;
-    let early = if run.allowed.has_aimed {
-        Ending::Messages(rng.below(MESSAGES_MAX))
+    let (early, election) = if run.allowed.has_aimed {
+        let count = rng.below(MESSAGES_MAX);
+        (Ending::Messages(count), Ending::Election(count))
     } else {
-        Ending::Time(log_uniform(rng, SHORTEST_US, run.lengths.scale_us))
+        let length_us = log_uniform(rng, SHORTEST_US, run.lengths.scale_us);
+        (Ending::Time(length_us), Ending::Acknowledgement)
     };
-    *rng.pick(&[early, Ending::Acknowledgement, Ending::ReadBack])
+
+    let endings = [
+        (early, 2),
+        (election, 3),
+        (Ending::Acknowledgement, 2),
+        (Ending::ReadBack, 3),
+    ];
+    endings[rng.weighted(&endings.map(|it| it.1))].0
 }
 
 /// With some chance, draws an allowed type of fault of one of these kinds.

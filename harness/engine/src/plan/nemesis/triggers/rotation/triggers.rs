@@ -1,0 +1,59 @@
+//! The system calls at which a round of a rotation ends.
+
+use tribunal_histories::NodeSet;
+
+use super::{Ending, RotationRound};
+use crate::plan::nemesis::triggers::calls::{CallFilter, CallTrigger, Sites};
+use crate::plan::nemesis::triggers::victim::QUICK_RESTART_US;
+
+/// The lanes of the two triggers, after those of any profile.
+pub(super) const MESSAGE_LANE: usize = 16;
+pub(super) const DISK_LANE: usize = 17;
+
+/// A call of a disk is rare after this many time scales, and one in this many of those is hit.
+const RARE_SCALES: u64 = 2;
+const RARE_ODDS: u64 = 4;
+
+/// Returns the triggers to arm as a round begins.
+pub(super) fn triggers_of(round: &RotationRound, scale_us: u64) -> Vec<CallTrigger> {
+    let mut triggers = Vec::new();
+    if let Ending::Messages(ordinal) = round.ending {
+        triggers.push(at_message(ordinal, round.away));
+    }
+
+    if round.aimed_crash.is_some() {
+        let filter = CallFilter::Rare {
+            sites: Sites::DISK,
+            silence_us: RARE_SCALES * scale_us,
+            odds: RARE_ODDS,
+        };
+        triggers.push(CallTrigger {
+            // The thread is held until its node has crashed.
+            thread_us: 3 * QUICK_RESTART_US,
+            ..trigger(DISK_LANE, filter, round.away)
+        });
+    }
+    triggers
+}
+
+/// Returns a trigger for the message that follows `ordinal` others.
+pub(super) fn at_message(ordinal: u64, away: NodeSet) -> CallTrigger {
+    let filter = CallFilter::Nth {
+        sites: Sites::PEER,
+        silence_us: 0,
+        ordinal,
+    };
+    trigger(MESSAGE_LANE, filter, away)
+}
+
+fn trigger(lane: usize, filter: CallFilter, away: NodeSet) -> CallTrigger {
+    CallTrigger {
+        lane,
+        filter,
+        spares: away.iter().next(),
+        only: None,
+        is_after: false,
+        thread_us: 0,
+        connection_us: 0,
+    }
+}
