@@ -82,11 +82,11 @@ pub use scheduler::Nemesis;
 pub(crate) use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use shape::Shape;
-pub(crate) use triggers::Request;
 pub use triggers::{
     AllowedFaults, CallFilter, CallTrigger, Ending, RotationRound, RoundScript, Sites, StepClass,
     StepTriggers, SystemCall, Timers, Topology, Trigger,
 };
+pub(crate) use triggers::{FaultProfile, Request};
 
 #[expect(deprecated, reason = "a released path")]
 pub use crate::compat::aliases::Strikes;

@@ -41,7 +41,8 @@ use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::Depth;
 use crate::plan::nemesis::{
-    AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, Timers, Topology, log_uniform,
+    AllowedFaults, DiskLoss, Fault, FaultProfile, Nemesis, NemesisContext, Timers, Topology,
+    log_uniform,
 };
 use crate::plan::stream::Stream;
 use crate::plan::workload::large_values::SIZES;
@@ -65,6 +66,11 @@ const FAILOVER_MIN_US: u64 = 100_000;
 
 /// The highest factor by which the phase with faults raises the rate of operations.
 const SPEED_UP_MAX: u64 = 6;
+
+/// A server may store its vote like a snapshot. So in a rotation, this many slow calls must fit into a failover, unless
+/// each is this short.
+const ELECTION_CALLS: u64 = 12;
+const ELECTION_CALL_MIN_US: u64 = 40_000;
 
 /// The shares of runs that have each of these traits.
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
@@ -111,6 +117,20 @@ pub trait Sensors {
 pub fn rare_work_us(timing_seed: u64) -> u64 {
     let mut rng = Stream::RARE_WORK.of(timing_seed);
     u64::from(rng.chance(SLOW_RARE_WORK_PPM)) * log_uniform(&mut rng, 32_000, 256_000)
+}
+
+/// Draws a seed for the speed of disks and threads that suits a profile.
+fn draw_timing_seed(profile: &FaultProfile, scale_us: u64, rng: &mut Draw) -> u64 {
+    let work_max_us = (scale_us / ELECTION_CALLS).max(ELECTION_CALL_MIN_US);
+    loop {
+        let seed = rng.next_u64();
+        let misses_races =
+            profile.name == Technique::Race && preemption_every(seed) != RACE_PREEMPTION_INTERVAL;
+        let prevents_elections = profile.rotates && rare_work_us(seed) > work_max_us;
+        if !misses_races && !prevents_elections {
+            return seed;
+        }
+    }
 }
 
 /// The facts about a test from which a warm run is drawn.
@@ -256,13 +276,7 @@ impl WarmRun {
             self.load.lock().read_back.chance_ppm = traits.read_back_ppm;
         }
 
-        let mut timing_seed = rng.next_u64();
-        while traits.name == Technique::Race
-            && preemption_every(timing_seed) != RACE_PREEMPTION_INTERVAL
-        {
-            timing_seed = rng.next_u64();
-        }
-
+        let timing_seed = draw_timing_seed(traits, self.scale_us, &mut rng);
         self.awaits_work = self.warm_up.end_of_lag.is_some()
             && profile.rare_work_every.is_some()
             && rare_work_us(timing_seed) > 0;

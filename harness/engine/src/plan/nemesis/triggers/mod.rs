@@ -37,6 +37,7 @@ use tribunal_histories::NodeId;
 pub use self::allowed::{AllowedFaults, Topology};
 pub use self::calls::{CallFilter, CallTrigger, Sites, SystemCall};
 pub(super) use self::overlap::OverlappingLanes;
+pub(crate) use self::profiles::FaultProfile;
 pub use self::rotation::{Ending, RotationRound, RoundScript};
 pub(crate) use self::rotation::{Request, Rotation};
 pub use self::steps::{StepClass, StepTriggers};
