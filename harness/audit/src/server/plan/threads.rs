@@ -7,11 +7,11 @@ use tribunal_histories::NodeId;
 use super::Plan;
 use crate::embedded;
 
-/// The number of threads for each node, if operations are routed. Longer bursts found no more bugs in a simulation.
-const THREADS_PER_NODE: usize = 16;
+/// The number of threads for each node, if operations are routed.
+const THREADS_PER_NODE: usize = 44;
 
 /// The virtual time that the starts of one node's spare clients may take in a rotation. It counts their system calls.
-const STARTS_US: u64 = 3_000;
+const STARTS_US: u64 = 9_000;
 
 impl Plan {
     /// Returns the number of clients.

@@ -55,6 +55,9 @@ const LENGTH_UNIT_MIN_US: u64 = 230_000;
 /// The number of concurrent operations at a node in a rotation without long bursts. Each needs a client to start.
 const SHORT_BURST: usize = 6;
 
+/// A flood has this many times the clients of a long burst.
+const FLOOD_BURSTS: usize = 3;
+
 /// The time from the last round of a rotation to the end of its run.
 const AFTER_ROTATION_US: u64 = 10_000;
 
@@ -371,9 +374,15 @@ impl WarmRun {
         if !is_heavy && faults.nodes > 1 && rng.chance(SPARE_CLIENTS_PPM) {
             self.roles.reserve_spares(&self.options.clients);
         }
+
+        let threads = load.placement.threads.len();
+        let mut for_bursts = (threads / FLOOD_BURSTS)
+            .max(self.options.clients.len())
+            .max(faults.nodes);
         if !rng.fork(0).chance(LONG_BURSTS_PPM) {
-            load.placement.threads.truncate(SHORT_BURST * faults.nodes);
+            for_bursts = for_bursts.min(SHORT_BURST * faults.nodes);
         }
+        load.placement.for_floods = threads.saturating_sub(for_bursts);
     }
 
     fn draw_large_values(&self, largest: u64, end_us: u64, rng: &mut Draw) {

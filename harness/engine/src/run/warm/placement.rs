@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::{Kind, NodeId, Value};
+use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
@@ -19,6 +19,9 @@ pub(super) struct Placement {
     declarations: Declarations,
     /// The threads that it may use, with their nodes.
     pub(super) threads: Vec<(usize, NodeId)>,
+    /// The number of threads at the end of that list that only floods use, and the nodes that are getting one.
+    pub(super) for_floods: usize,
+    flooded: NodeSet,
     requests: Vec<Request>,
     /// For each busy thread, the invocation as the workload made it.
     drawn: BTreeMap<usize, Invocation>,
@@ -42,6 +45,12 @@ impl Placement {
         self.requests
             .retain(|it| it.node != request.node || (it.updates == 0) != (request.updates == 0));
         self.requests.push(request);
+
+        if request.is_flood() {
+            self.flooded.insert(request.node);
+        } else if request.updates > 0 {
+            self.flooded.remove(request.node);
+        }
     }
 
     /// Returns the next operation that is due, or else when to ask again.
@@ -79,8 +88,12 @@ impl Placement {
 
     /// Returns a thread for a request. If a node has several, updates leave one for reads.
     fn free_thread(&self, request: Request, context: &Context) -> Option<usize> {
-        let threads = self
-            .threads
+        let unusable = if self.flooded.contains(request.node) {
+            0
+        } else {
+            self.for_floods
+        };
+        let threads = self.threads[..self.threads.len() - unusable]
             .iter()
             .filter(|it| it.1 == request.node)
             .map(|it| it.0);

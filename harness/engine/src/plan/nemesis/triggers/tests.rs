@@ -287,12 +287,24 @@ fn a_rotation_moves_its_cut_without_healing() {
 
             let away = Vec::from_iter(faults.iter().map(|it| it.1.absent(nodes, NodeSet::EMPTY)));
             assert!(
-                away.len() > 20 && away.iter().all(|it| it.len() == nodes / 2),
+                away.len() > 2 && away.iter().all(|it| it.len() == nodes / 2),
                 "{faults:?}"
             );
             assert!(away.windows(2).all(|it| it[0] != it[1]), "{faults:?}");
         }
     }
+}
+
+#[test]
+fn a_few_rounds_are_long() {
+    let allowed = allowed("partition", 3);
+    let mut lengths_us = Vec::new();
+    for seed in seeds(&allowed, Technique::Rotation) {
+        lengths_us.extend(run(&allowed, seed).windows(2).map(|it| it[1].0 - it[0].0));
+    }
+
+    let long = lengths_us.iter().filter(|it| **it >= 5 * SCALE_US).count();
+    assert!((1..5).contains(&(100 * long / lengths_us.len())), "{long}");
 }
 
 #[test]

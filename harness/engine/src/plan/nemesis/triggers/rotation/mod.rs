@@ -19,6 +19,7 @@ mod triggers;
 use tracing::debug;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
+use self::round::FLOOD;
 pub use self::round::{Ending, RotationRound};
 pub use self::script::RoundScript;
 use self::triggers::{DISK_LANE, MESSAGE_LANE, at_message, triggers_of};
@@ -72,6 +73,13 @@ pub(crate) struct Request {
     pub(crate) node: NodeId,
     /// The number of updates. 0 stands for a read of the key that was updated last.
     pub(crate) updates: u64,
+}
+
+impl Request {
+    /// Returns whether it should use every client that the node can get.
+    pub(crate) fn is_flood(self) -> bool {
+        self.updates >= FLOOD
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -408,7 +416,8 @@ impl Rotation {
         } else {
             RotationRound::healed()
         };
-        if self.rounds.len() >= self.served_round + IDLE_ROUNDS_MAX {
+        let follows_flood = self.rounds.last().is_some_and(|it| it.1.stranded >= FLOOD);
+        if follows_flood || self.rounds.len() >= self.served_round + IDLE_ROUNDS_MAX {
             round.ending = Ending::ReadBack;
         }
 

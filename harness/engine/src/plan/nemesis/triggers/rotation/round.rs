@@ -40,6 +40,12 @@ const STRANDED_PPM: u32 = 300_000;
 const BURST_PPM: u32 = 200_000;
 const BURST: (u64, u64) = (4, 40);
 
+/// The chance of a long round, and its length in time scales. Its minority gets a flood of updates, so an old leader
+/// builds a long uncommitted log. Meanwhile connections time out, and the majority may take a snapshot.
+const LONG_PPM: u32 = 25_000;
+const LONG_SCALES: (u64, u64) = (5, 16);
+pub(super) const FLOOD: u64 = BURST.1 + 1;
+
 /// The most messages after which a round ends early.
 const MESSAGES_MAX: u64 = 14;
 
@@ -127,7 +133,24 @@ impl RotationRound {
 
         let pivot = majority.iter().find(|it| !returning.contains(**it));
         round.add_other_faults(*pivot.unwrap_or(&nodes[0]), run, context);
+        if run.allowed.time_scale_us.is_some() && run.rng.chance(LONG_PPM) {
+            round.prolong(run);
+        }
         round
+    }
+
+    fn prolong(&mut self, run: &mut Shared) {
+        let scale_us = run.lengths.scale_us;
+        let length_us = log_uniform(
+            &mut run.rng,
+            LONG_SCALES.0 * scale_us,
+            LONG_SCALES.1 * scale_us,
+        );
+        let last_fault_us = self.faults.iter().map(|it| it.0).max().unwrap_or(0);
+
+        self.ending = Ending::Time(length_us.max(last_fault_us));
+        self.updates = log_uniform(&mut run.rng, BURST.0, BURST.1);
+        (self.stranded, self.aimed_crash) = (FLOOD, None);
     }
 
     fn take_away(&mut self, run: &mut Shared, context: &NemesisContext) {
