@@ -121,6 +121,7 @@ impl Cluster {
         self.faults.collect_evidence(&mut self.run, coverage);
         self.nodes.finish_logs(&mut self.run);
         self.count_faults(coverage);
+        self.count_failover();
 
         self.nodes.await_late_setup(&mut self.run, stop);
     }

@@ -172,7 +172,7 @@ impl SystemUnderTest for Cluster {
             progress: Progress::default(),
         };
         self.run.log.now_ns = u64::try_from(self.run.start.elapsed().as_nanos()).ok();
-        nemesis.insist(|| self.should_await_majority());
+        nemesis.insist(|| self.note_stalled_majority());
         let steered = self.steering.poll(nemesis, &context);
         if let Some(seed) = self.run.supervisor_result(steered).flatten() {
             self.nodes.choose_installation(&mut self.run, seed);

@@ -57,8 +57,37 @@ pub(crate) struct Outages {
     methods: BTreeSet<Method>,
     /// The outages of a minority during which the other nodes completed an update.
     pub(crate) survived: BTreeSet<Outage>,
+    /// True if the cluster has served through consecutive outages of all replicas, so that one must have hit its leader.
+    pub(crate) has_failed_over: bool,
     /// The number of the last fault during which each node was away.
     last_absence: BTreeMap<NodeId, usize>,
+}
+
+/// Faults within this time belong to one change of the minority.
+const HANDOVER_US: u64 = 100;
+
+/// Consecutive outages, during each of which the other nodes have served.
+#[derive(Default)]
+struct Streak {
+    away: NodeSet,
+    has_served: bool,
+    covered: NodeSet,
+}
+
+impl Streak {
+    /// Adds the time between two faults. Returns the nodes that have been away during the streak.
+    fn extend(&mut self, away: NodeSet, serving: NodeSet) -> NodeSet {
+        if away != std::mem::replace(&mut self.away, away) && !std::mem::take(&mut self.has_served)
+        {
+            self.covered = NodeSet::EMPTY;
+        }
+
+        if !away.is_empty() && !serving.without(away).is_empty() {
+            self.has_served = true;
+            self.covered = self.covered.or(away);
+        }
+        self.covered
+    }
 }
 
 /// Returns the replicas that have no link with a majority, in either direction.
@@ -84,6 +113,7 @@ impl Outages {
             ..Self::default()
         };
         let mut absent: BTreeMap<Method, NodeSet> = BTreeMap::new();
+        let mut streak = Streak::default();
         for ((_, fault), number) in faults.iter().zip(1..) {
             let named =
                 NodeSet::from_iter(fault.nodes().into_iter().flatten().copied()).and(replicas);
@@ -115,6 +145,14 @@ impl Outages {
                 if 2 * nodes.len() < replicas.len() && !serving.without(nodes).is_empty() {
                     outages.survived.insert(Outage { method, nodes });
                 }
+            }
+
+            let is_transient = faults
+                .get(number)
+                .is_some_and(|next| next.0 < faults[number - 1].0 + HANDOVER_US);
+            if !is_transient {
+                let away = absent.values().fold(NodeSet::EMPTY, |all, it| all.or(*it));
+                outages.has_failed_over |= streak.extend(away, serving) == replicas;
             }
         }
         outages
@@ -164,6 +202,38 @@ impl Outages {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_consecutive_outages_of_all_nodes_prove_a_failover() {
+        let has_failed_over = |rounds: &[(usize, bool)]| {
+            let (mut faults, mut updated) = (Vec::new(), BTreeMap::new());
+            for (&(node, serves), second) in rounds.iter().zip(0..) {
+                let nodes = NodeSet::of(NodeId::from_index(node));
+                let [cut, _] = Outage {
+                    method: Method::Partition,
+                    nodes,
+                }
+                .faults(3);
+                faults.push((second * 1_000_000, cut));
+                updated.extend(serves.then_some((faults.len(), NodeSet::all(3).without(nodes))));
+            }
+            Outages::new(&faults, &updated, NodeSet::all(3)).has_failed_over
+        };
+
+        assert!(has_failed_over(&[
+            (1, false),
+            (0, true),
+            (1, true),
+            (2, true)
+        ]));
+        assert!(!has_failed_over(&[
+            (1, true),
+            (2, true),
+            (0, false),
+            (2, true),
+            (0, true)
+        ]));
+    }
 
     #[test]
     fn the_cluster_is_made_to_depend_on_its_last_victim() {

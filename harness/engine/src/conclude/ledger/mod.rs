@@ -281,9 +281,11 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
         let is_counted =
             *obligation == Obligation::DiskWrites || events::is_about_events(obligation);
         if !is_counted && !is_planned(obligation) {
-            // An idle worker may be a standby, and a new member may still be catching up.
+            // An idle worker may be a standby, a new member may still be catching up, and a primary may be fixed.
             let need = match obligation {
-                Obligation::Worker { .. } | Obligation::NewMemberUpdated => Need::Reported,
+                Obligation::Worker { .. } | Obligation::NewMemberUpdated | Obligation::Failover => {
+                    Need::Reported
+                }
                 // Other rows judge what has worked in no run.
                 Obligation::ReplicaEntries { .. } | Obligation::FinalMemberChange if count == 0 => {
                     Need::Listed

@@ -147,6 +147,8 @@ table! {
             "the cluster refused every change of members after the faults: see membership.log, or raise faults.recovery_ms";
         Bootstrap => SomeRun, Some(Faults),
             "[bootstrap] never ran, because no majority was lost: use `--faults kill:all`";
+        Failover => SomeRun, Some(Faults),
+            "a majority stopped serving without the other nodes, and no run showed a failover: to require one, set down_max in [faults]";
         Leader => SomeRun, Some(Leaders),
             "faults were aimed at the leader, but no leader was known";
 

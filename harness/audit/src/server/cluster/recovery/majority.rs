@@ -4,11 +4,13 @@
 //! would hide that, because n3 returns with a higher term and forces an election. So a rotation keeps the cut, and the run
 //! fails at the usual limit.
 //!
-//! Not every system promises this. It must have served without the same nodes earlier in the run, and either have a
-//! leader in the majority or report the events of a consensus protocol.
+//! Not every system promises this. It must have served without the same nodes earlier in the run, and have a leader in
+//! the majority, report the events of a consensus protocol, or state `down_max`. Otherwise the report only says that no run
+//! has shown a failover.
 
 use std::sync::atomic::Ordering;
 
+use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_histories::NodeSet;
 
@@ -54,43 +56,68 @@ impl Cluster {
         (!away.is_empty() && 2 * away.len() < replicas.len()).then_some(away)
     }
 
+    fn has_fixed_replicas(&self) -> bool {
+        let (plan, tables) = (&self.run.plan, &self.run.plan.settings.tables);
+        plan.routes_operations()
+            && plan.schedule.is_empty()
+            && plan.replica_sets(NodeSet::EMPTY).len() == 1
+            && tables.membership.is_none()
+            && tables.bootstrap.is_none()
+    }
+
+    fn outages(&self) -> Outages {
+        let run = &self.run;
+        Outages::new(
+            run.log.injected(),
+            &run.recovery.operations.updated,
+            NodeSet::all(run.plan.nodes),
+        )
+    }
+
+    /// Counts a failover, if the faults so far prove one.
+    pub(in crate::server::cluster) fn count_failover(&mut self) {
+        if self.has_fixed_replicas() && self.outages().has_failed_over {
+            self.run.evidence.counts.add(Obligation::Failover, 1);
+        }
+    }
+
     /// Returns the work of the majority, if it must serve now.
     fn work_of_majority(&self) -> Option<Work> {
         let Self { run, nodes, .. } = self;
         let (plan, tables) = (&run.plan, &run.plan.settings.tables);
-        let is_plain = plan.routes_operations()
-            && plan.schedule.is_empty()
-            && plan.replica_sets(NodeSet::EMPTY).len() == 1
-            && tables.membership.is_none()
-            && tables.bootstrap.is_none();
         let is_damaged = nodes.has_crashed()
             || !nodes.with_damaged_data().is_empty()
             || fault_for_operator(run, nodes).is_some();
-        if !is_plain || is_damaged || !can_prove_stall(run) {
+        if !self.has_fixed_replicas() || is_damaged || !can_prove_stall(run) {
             return None;
         }
 
         let replicas = NodeSet::all(plan.nodes);
         let away = self.absent_minority(replicas)?;
-        let outages = Outages::new(
-            run.log.injected(),
-            &run.recovery.operations.updated,
-            replicas,
-        );
-        let was_survived = outages
+        let was_survived = self
+            .outages()
             .survived
             .iter()
             .any(|it| away.without(it.nodes).is_empty());
         let has_leader = nodes.leaders(run).iter().any(|it| !away.contains(*it));
+        let promises_failover = nodes.has_protocol_events() || tables.faults.down_max.is_some();
         // With slow disks, a correct majority may never finish an election.
-        let can_elect = nodes.has_protocol_events() && run.profile.timing.rare_work_us == 0;
+        let can_elect = promises_failover && run.profile.timing.rare_work_us == 0;
 
         (was_survived && (has_leader || can_elect))
             .then(|| Work::new(Part::Quorum(away), replicas.without(away), Blame::Certain))
     }
 
-    /// Returns whether a rotation should wait for its majority.
-    pub(in crate::server::cluster) fn should_await_majority(&self) -> bool {
+    /// Records that the majority of a rotation has stalled. Returns whether the rotation should wait for it.
+    pub(in crate::server::cluster) fn note_stalled_majority(&mut self) -> bool {
+        if self.has_fixed_replicas()
+            && self
+                .absent_minority(NodeSet::all(self.run.plan.nodes))
+                .is_some()
+        {
+            self.run.evidence.counts.add(Obligation::Failover, 0);
+        }
+
         let run = &self.run;
         let last_fault_us = run.log.injected().last().map_or(0, |it| it.0);
         run.plan.search.shortens
