@@ -72,7 +72,16 @@ impl Clients {
     pub(super) fn restart_client(&mut self, run: &mut RunContext, thread: usize, kind: Kind) {
         let is_new = kind == Kind::Info && run.has_begun;
         let step = if is_new { self.threads.len() } else { 0 };
-        self.start_client(run, self.threads[thread].process + step);
+        let process = self.threads[thread].process + step;
+        if thread < run.plan.clients() {
+            return self.start_client(run, process);
+        }
+
+        // A spare client may never be needed again, so it starts with its next operation.
+        self.examine_old_client(run, thread);
+        let client = &mut self.threads[thread];
+        (client.program, client.began, client.output) = (None, None, None);
+        client.process = process;
     }
 
     /// Continues with a new client after one has reported an unknown outcome. The built-in client and the function of a
