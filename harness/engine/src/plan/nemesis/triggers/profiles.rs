@@ -24,8 +24,8 @@ impl Topology {
                 &CRASHES, &RACE, &CRASHES, &RACE, &MIXED, &RACE,
             ],
             Self::Replicas => &[
-                &ROTATION, &ROTATION, &ROTATION, &RACE, &ROTATION, &MIXED, &ROTATION, &CRASHES,
-                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &ROTATION, &ROTATION, &TIMERS,
+                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &MIXED, &ROTATION, &CRASHES,
+                &ROTATION, &ROTATION, &MIXED, &RACE, &ROTATION, &CRASHES, &ROTATION, &TIMERS,
             ],
             Self::Tasks => &[
                 &CHAINS,
@@ -233,12 +233,12 @@ pub(super) const ROTATION: FaultProfile = FaultProfile {
     ..CHAINS
 };
 
-/// One family hits the leader a few times.
+/// One family hits the leader a few times. One that crashes nodes also does so in the middle of their work.
 const SIMPLE: FaultProfile = FaultProfile {
     name: Technique::Simple,
-    lanes: &[(&[LEADER_OUTAGES], ALWAYS)],
+    lanes: &[(&[LEADER_OUTAGES], ALWAYS), (&[QUICK_CRASHES], ALWAYS)],
     rotates: false,
-    length: 4,
+    length: 6,
     slow_network_ppm: 0,
     ..ROTATION
 };
