@@ -41,6 +41,15 @@ impl Environment {
         ADOPTED.get_or_init(|| self);
     }
 
+    /// Lists the variables whose values are neither recorded nor in this process.
+    pub fn missing(&self) -> Vec<String> {
+        let current = self
+            .0
+            .keys()
+            .filter_map(|name| Some((name.clone(), std::env::var(name).ok()?)));
+        self.changed(&current.collect()).cloned().collect()
+    }
+
     pub(super) fn record(variables: Variables) -> Self {
         let record = |(name, value): (String, String)| {
             let is_public = is_recorded(&name);

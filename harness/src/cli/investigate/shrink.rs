@@ -238,6 +238,7 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     let seed = recorded.seed;
     let workload = recorded.run.plan;
     let environment = recorded.environment.clone();
+    let missing = Vec::from_iter(environment.iter().flat_map(|it| it.missing()));
     let (mut job, process) = Job::of_world(recorded, resolved)?;
     job.environment = environment;
     job.seeds.seed = Some(seed);
@@ -255,6 +256,11 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     match job.run_in(process)? {
         Exit::Invalid => Ok(exit_code(args, resolved)),
         _ if interrupted() => Ok(Exit::Interrupted),
+        Exit::Valid | Exit::Unknown if !missing.is_empty() => Err(wrong(&format!(
+            "seed {seed} does not fail here; set these variables as they were, since values that may be secrets are not recorded: {}",
+            missing.join(", ")
+        ))
+        .into()),
         Exit::Valid | Exit::Unknown => Err(wrong(&format!(
             "seed {seed} does not fail, so there is nothing to shrink"
         ))
