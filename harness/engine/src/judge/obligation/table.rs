@@ -148,7 +148,7 @@ table! {
         Bootstrap => SomeRun, Some(Faults),
             "[bootstrap] never ran, because no majority was lost: use `--faults kill:all`";
         Failover => SomeRun, Some(Faults),
-            "a majority stopped serving without the other nodes, and no run showed a failover: to require one, set down_max in [faults]";
+            "a majority stopped serving without the other nodes, and no run showed a failover: unless the primary is fixed, see the logs, and check that [faults] has down_max";
         Leader => SomeRun, Some(Leaders),
             "faults were aimed at the leader, but no leader was known";
 
