@@ -23,6 +23,8 @@ const STATED_TIMER: Period = Period { every: 4, first: 1 };
 /// Counted within a block. The first runs of a search need not wait for the trial of sizes, and the fourth has a calm
 /// profile, so that its values are acknowledged.
 const LARGE_VALUES: Period = Period { every: 5, first: 3 };
+/// Counted among the rotations of a block. The first ones alternate with runs of single families, so they need all.
+const NARROW_ROTATION: Period = Period { every: 4, first: 3 };
 const FIXED_STATEMENTS: Period = Period { every: 3, first: 2 };
 const EARLY_SABOTAGE: Period = Period { every: 2, first: 1 };
 const NEW_WORLD_SEED: Period = Period { every: 4, first: 0 };
@@ -118,6 +120,11 @@ impl SeedChoices {
 /// Returns the seeds before this one whose faults it avoids repeating.
 pub(crate) fn earlier_in_block(seed: u64) -> Range<u64> {
     seed - seed % SEEDS_PER_BLOCK..seed
+}
+
+/// Returns whether the rotation after this many others has only one or two families, and no restart.
+pub(crate) fn is_narrow_rotation(earlier: usize) -> bool {
+    NARROW_ROTATION.contains(earlier as u64)
 }
 
 /// Returns this seed or the next, whichever allows every fault: it sees call sites, and is not sequential.

@@ -23,11 +23,11 @@ use super::fault_types::FaultType;
 use super::lengths::Lengths;
 use super::outage_limit::OutageLimit;
 use super::profiles::{
-    AT_TIMES, FaultProfile, NARROW_PPM, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
+    AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
 };
 use super::rotation::{Rotation, RoundScript};
 use crate::plan::ablation::Technique;
-use crate::plan::choices::SeedChoices;
+use crate::plan::choices::{SeedChoices, is_narrow_rotation};
 use crate::plan::nemesis::context::{NemesisContext, Outcome};
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
 use crate::plan::nemesis::fault::{Fault, PacketRates};
@@ -451,7 +451,8 @@ fn narrow(allowed: &mut AllowedFaults, profile: Technique, seed: u64, rng: &mut 
     let names = match profile {
         Technique::Simple => allowed.single_family(seed).map(|it| vec![it]),
         Technique::Rotation if allowed.time_scale_us.is_some() => {
-            let is_narrow = allowed.uses(Technique::Simple) && rng.chance(NARROW_PPM);
+            let is_narrow =
+                allowed.uses(Technique::Simple) && is_narrow_rotation(allowed.turn(seed));
             allowed.families_without_restarts(rng).filter(|_| is_narrow)
         }
         _ => return false,

@@ -159,8 +159,6 @@ pub(super) const CLOCK_JUMP_PPM: u32 = 750_000;
 /// The shares of runs with only small clock jumps, and without a rolling upgrade.
 pub(super) const SMALL_JUMPS_PPM: u32 = 666_000;
 pub(super) const NO_UPGRADE_PPM: u32 = 333_000;
-/// The share of rotations with only one or two families, and no restart.
-pub(super) const NARROW_PPM: u32 = 250_000;
 
 /// Each outage is timed by the one before it.
 const CHAINS: FaultProfile = FaultProfile {

@@ -339,6 +339,9 @@ fn a_search_begins_with_each_family_alone_and_keeps_runs_without_restarts() {
     );
     assert_eq!(alone, ["pause", "kill", "partition", "packet"]);
 
+    let mut first = seeds(&allowed, Technique::Rotation).take(3).map(families);
+    assert!(first.all(|it| it.contains("kill")));
+
     let rotations = seeds(&allowed, Technique::Rotation).map(families);
     assert!((12..36).contains(&rotations.filter(|it| !it.contains("kill")).count()));
 }
