@@ -66,6 +66,7 @@ mod search;
 mod seen;
 mod shard;
 mod state;
+mod statistics;
 mod trace_bounds;
 mod walks;
 
@@ -86,12 +87,14 @@ pub use found::{Cut, Found, SearchPath};
 pub use identity::this_build;
 pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, Storage};
 #[doc(hidden)]
-pub use options::{WorkerShare, Workers};
+pub use options::{Goal, WorkerShare, Workers};
 #[doc(hidden)]
 pub use reached::Reached;
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
 pub use search::{NOT_LIVE, WRONG_HISTORY};
 pub use shard::ShardSummary;
+#[doc(hidden)]
+pub use statistics::{TableSizes, UsedBounds};
 pub use trace_bounds::{MessageScope, TraceBounds};
 pub use tribunal_checkers::explore::Progress;
 

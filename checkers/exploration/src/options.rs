@@ -1,15 +1,20 @@
 //! The options of a search besides its [configuration](super::SearchConfig), and what it reports about them.
 
+use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
 use tribunal_checkers::properties::events::EventCoverage;
+use tribunal_histories::{Logs, Trace};
 
 use super::begin::QuestionError;
 use super::bounds::Programs;
 use super::reached::Reached;
 use super::shard::ShardSummary;
+use super::statistics::{TableSizes, UsedBounds};
 
 /// Further options of a search. The default changes nothing.
 #[derive(Clone, Debug, Default)]
@@ -32,6 +37,9 @@ pub struct SearchOptions {
     /// The [states](SearchDetails::violating_state) whose violations do not end the search.
     #[doc(hidden)]
     pub excused: Vec<u64>,
+    /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
+    #[doc(hidden)]
+    pub goal: Option<Goal>,
     /// Set if this process is one of several that make the search together. Its checkpoints are then whole levels.
     #[cfg(feature = "workers")]
     #[doc(hidden)]
@@ -52,6 +60,36 @@ impl SearchOptions {
         self.storage
             .as_ref()
             .is_some_and(|storage| storage.checkpoint_every.is_some())
+    }
+}
+
+/// A condition on all nodes.
+type Condition = dyn Fn(&dyn Logs) -> bool + Send + Sync;
+
+/// A situation to which a search looks for a path.
+#[derive(Clone)]
+pub enum Goal {
+    /// A node hits this probe.
+    Probe(&'static str),
+    /// The condition holds after a step.
+    Holds(Arc<Condition>),
+}
+
+impl Goal {
+    /// The name that a path to a goal has in place of a violated property.
+    pub const REACHED: &str = "the goal";
+}
+
+// A search keeps nothing of a condition that has panicked.
+impl RefUnwindSafe for Goal {}
+impl UnwindSafe for Goal {}
+
+impl fmt::Debug for Goal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Probe(probe) => probe,
+            Self::Holds(_) => "a condition",
+        })
     }
 }
 
@@ -158,6 +196,21 @@ pub struct SearchDetails {
     /// The share of each worker, if there were workers.
     #[doc(hidden)]
     pub workers: Vec<WorkerShare>,
+    /// For each property, by its id, the number of transitions that tested it.
+    #[doc(hidden)]
+    pub applied: Vec<(&'static str, u64)>,
+    /// The number of clients' histories that were judged.
+    #[doc(hidden)]
+    pub histories: usize,
+    /// The number of values of each part of a state.
+    #[doc(hidden)]
+    pub sizes: TableSizes,
+    /// The bounds that paths have used.
+    #[doc(hidden)]
+    pub used: UsedBounds,
+    /// The trace to the [goal](SearchOptions::goal). The caller that records traces sets it.
+    #[doc(hidden)]
+    pub witness: Option<Trace>,
 }
 
 /// An error that prevents a search with options from starting.
