@@ -37,6 +37,9 @@ pub struct SearchOptions {
     /// The [states](SearchDetails::violating_state) whose violations do not end the search.
     #[doc(hidden)]
     pub excused: Vec<u64>,
+    /// The most exchanges on a path that break off after a delivery; `None` for any number.
+    #[doc(hidden)]
+    pub breaks: Option<u8>,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
     #[doc(hidden)]
     pub goal: Option<Goal>,

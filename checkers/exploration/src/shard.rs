@@ -3,8 +3,6 @@
 use serde::{Deserialize, Serialize};
 use tribunal_histories::stored::Version;
 
-use super::statistics::UsedBounds;
-
 /// The facts that are needed to merge the shards of a search.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -27,9 +25,6 @@ pub struct ShardSummary {
     /// True if no other shard counts any of its states, as among workers.
     #[serde(default)]
     pub is_disjoint: bool,
-    /// The bounds that its paths have used. Shards of earlier releases do not have them.
-    #[doc(hidden)]
-    pub used: Option<UsedBounds>,
 }
 
 impl ShardSummary {
@@ -47,9 +42,6 @@ impl ShardSummary {
         if let Some((own, other)) = self.tested.as_mut().zip(other.tested.as_ref()) {
             own.retain(|id| !other.contains(id));
             own.extend_from_slice(other);
-        }
-        if let Some((own, other)) = self.used.as_mut().zip(other.used.as_ref()) {
-            own.add(other);
         }
         self.silent
             .retain(|operation| other.silent.contains(operation));

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-/// For each bound, the most that any one path used. Counts end at 63.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+/// For each bound, the most that any one path used.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct UsedBounds {
     /// The highest term, ballot or epoch.
@@ -30,27 +29,6 @@ pub struct UsedBounds {
     /// The kinds of timers that some node has set. After a checkpoint and among workers, kinds that the budget does not
     /// name may be missing.
     pub timers: BTreeSet<String>,
-}
-
-impl UsedBounds {
-    /// Adds the paths of another search with the same budget.
-    pub fn add(&mut self, other: &Self) {
-        self.term = self.term.max(other.term);
-        self.crashes = self.crashes.max(other.crashes);
-        self.restarts = self.restarts.max(other.restarts);
-        self.duplicates = self.duplicates.max(other.duplicates);
-        self.drops = self.drops.max(other.drops);
-        self.cuts = self.cuts.max(other.cuts);
-        self.resends = self.resends.max(other.resends);
-        self.late = self.late.max(other.late);
-        self.timers.extend(other.timers.iter().cloned());
-
-        let kinds = self.timeouts.len().max(other.timeouts.len());
-        self.timeouts.resize(kinds, 0);
-        for (own, other) in self.timeouts.iter_mut().zip(&other.timeouts) {
-            *own = (*own).max(*other);
-        }
-    }
 }
 
 /// The number of different values that each part of a state had in this process.
