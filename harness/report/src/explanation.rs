@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use tribunal_checkers::properties::events::LogDiagram;
-use tribunal_checkers::{CheckRequest, Verdict};
+use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::investigate::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::judge::level::{DIVERGENCE, STALE_READ};
@@ -12,7 +12,7 @@ use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_histories::{History, Process};
+use tribunal_histories::{History, Process, Trace};
 
 use crate::explain::{Difference, FailureSummary};
 use crate::report::Fact;
@@ -375,4 +375,9 @@ fn smaller(run: &SmallerRun) -> String {
         "This is a smaller run that fails the same way: {to} instead of {from} ({size}, seed {seed}). After {}, {end}.",
         counted(run.tried as u64, "attempt")
     )
+}
+
+/// Returns whether a trace is a counterexample that proves no bug, such as one that needs clocks to drift.
+pub fn is_doubtful(trace: &Trace) -> bool {
+    trace.end.verdict == Answer::Unknown.name() && !trace.end.violated.is_empty()
 }

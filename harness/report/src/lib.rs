@@ -5,6 +5,7 @@
 #![allow(missing_docs, reason = "the crate is internal")]
 
 pub mod assertions;
+pub mod claim;
 pub mod columns;
 #[cfg(feature = "cli")]
 pub mod directory;

@@ -24,6 +24,10 @@ pub fn render(report: &Report<'_>) -> String {
         text += &format!("\n{}\n", inline(note));
     }
 
+    for rows in report.claim.tables() {
+        let lines = Vec::from_iter(rows.into_iter().map(|(columns, last)| columns + last));
+        text += &format!("\n{}", fenced("text", &lines.join("\n")));
+    }
     if !report.table.is_empty() {
         text += &format!("\n{}", fenced("text", &report.table.join("\n")));
     }

@@ -17,6 +17,7 @@ use std::time::Duration;
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_engine::conclude::verdict::Status;
 
+use crate::claim::Claim;
 use crate::explanation::Explanation;
 
 /// The result of a test, for people.
@@ -34,6 +35,8 @@ pub struct Report<'a> {
     pub table: Vec<String>,
     /// The failures, the one in the headline first.
     pub failures: Vec<Explanation<'a>>,
+    /// The properties, bounds and coverage of a search of states.
+    pub claim: Claim,
     /// What ran, what it covered, and what limits the verdict.
     pub facts: Vec<Fact>,
     /// Further figures, which a terminal shows only with `--verbose`.
@@ -111,6 +114,7 @@ impl<'a> Report<'a> {
             notes: Vec::new(),
             table: Vec::new(),
             failures: Vec::new(),
+            claim: Claim::default(),
             facts: Vec::new(),
             statistics: Vec::new(),
             tested: Vec::new(),

@@ -11,6 +11,7 @@ use tribunal_engine::util::quantity::counted;
 #[cfg(feature = "cli")]
 pub use stdout::{columns, print, print_report, print_styled};
 
+use crate::claim::Claim;
 use crate::explain::FailureSummary;
 use crate::explanation::Explanation;
 use crate::paragraph::wrapped;
@@ -33,6 +34,7 @@ const STATEMENTS_MAX: usize = 30;
 const LAST_STATEMENTS: usize = 10;
 
 const RED: &str = "\x1b[31m";
+const BOLD: &str = "\x1b[1m";
 const RESET: &str = "\x1b[0m";
 
 /// How much of a report is shown.
@@ -113,6 +115,7 @@ impl Writer {
             several => self.failures(several, &report.notes),
         }
 
+        self.claim(&report.claim);
         if !report.table.is_empty() {
             self.gap();
             let rows = report.table.iter();
@@ -127,6 +130,22 @@ impl Writer {
         self.facts(&report.facts, &links);
         while self.lines.last().is_some_and(String::is_empty) {
             self.lines.pop();
+        }
+    }
+
+    fn claim(&mut self, claim: &Claim) {
+        for table in claim.tables() {
+            self.gap();
+            let heading = self.lines.len();
+            for (columns, last) in table {
+                let prefix = format!("  {}", escape::line(&columns));
+                let indent = prefix.chars().count();
+                self.hanging(&prefix, indent, self.wrap(&escape::line(last), indent));
+            }
+
+            let (bold, reset) = self.colored(BOLD);
+            self.lines[heading] = format!("{bold}{}{reset}", self.lines[heading]);
+            self.gap();
         }
     }
 

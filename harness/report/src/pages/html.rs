@@ -9,9 +9,9 @@ use tribunal_histories::{History, Trace};
 use super::page::{because, page};
 use super::picture::{self, JudgedHistory};
 use super::scene::{self, capitalised};
-use super::{diagram, logs, tested, timeline};
+use super::{claim, diagram, logs, tested, timeline};
 use crate::explain::{Difference, FailureSummary};
-use crate::explanation::Explanation;
+use crate::explanation::{Explanation, is_doubtful};
 use crate::hints;
 use crate::report::{Fact, Report};
 
@@ -44,6 +44,7 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
         @if !hints.is_empty() {
             section { h2 { "Hints" } div.because { @for hint in hints { p { (capitalised(&hint.text)) } } } }
         }
+        (claim::tables(&report.claim))
         (extra)
         (tested::tables(&report.tested))
         @if !facts.is_empty() {
@@ -143,6 +144,10 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
         "no violation in these steps".clone_into(&mut explanation.summary.headline.what);
         explanation.reasons.clear();
     }
+    let mut answer = verdict.answer();
+    if answer == Answer::Invalid && is_doubtful(trace) {
+        answer = Answer::Unknown;
+    }
     let steps = tribunal_engine::util::quantity::counted(trace.end.steps as u64, "step");
     explanation.links.extend(
         trace
@@ -158,7 +163,7 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
     };
     page(
         &trace.header.protocol,
-        decide(verdict.answer(), Vec::new(), &[]).status,
+        decide(answer, Vec::new(), &[]).status,
         explanation.headline(),
         &context,
         &failure(&explanation),

@@ -1,5 +1,6 @@
 //! Pages for a browser, which need no network and no other files: of a failure, its steps, and what clients saw.
 
+mod claim;
 pub mod diagram;
 pub mod html;
 pub mod load;

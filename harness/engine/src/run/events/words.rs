@@ -20,6 +20,12 @@ pub struct FamilyWords {
     pub requests_pre_votes: &'static str,
     pub campaigns: &'static str,
     pub leads: &'static str,
+    /// The plural of the number that counts the leaders.
+    pub terms: &'static str,
+    /// One node that leads, and several; `None` if none ever does.
+    pub leaders: Option<[&'static str; 2]>,
+    /// The name of a client's update.
+    pub update: &'static str,
     /// The label of a leader in a drawing.
     leader: &'static str,
     steps_down: &'static str,
@@ -41,6 +47,9 @@ const RAFT: FamilyWords = FamilyWords {
     requests_pre_votes: "requests pre-votes for term {next}",
     campaigns: "requests votes in term {}",
     leads: "becomes leader in term {}",
+    terms: "terms",
+    leaders: Some(["leader", "leaders"]),
+    update: "write",
     leader: "leader, term {}",
     steps_down: "steps down in term {}",
     follows: "follows in term {}",
@@ -54,6 +63,7 @@ const RAFT: FamilyWords = FamilyWords {
 /// The words for protocols without terms, leaders and logs.
 const PLAIN: FamilyWords = FamilyWords {
     protocols: &["gossip", "membership"],
+    leaders: None,
     moves: None,
     starts: "restarts",
     ..RAFT
@@ -67,6 +77,8 @@ const FAMILIES: &[FamilyWords] = &[
         protocols: &["two_phase_commit"],
         letters: ['?', '?', 'C'],
         leads: "coordinates a transaction",
+        leaders: Some(["coordinator", "coordinators"]),
+        update: "transfer",
         leader: "coordinator",
         steps_down: "has no transaction to coordinate",
         ..PLAIN
@@ -76,6 +88,9 @@ const FAMILIES: &[FamilyWords] = &[
         letters: ['?', 'P', 'A'],
         campaigns: "prepares a ballot",
         leads: "proposes a value",
+        terms: "ballots",
+        leaders: Some(["proposer in phase 2", "proposers in phase 2"]),
+        update: "proposal",
         leader: "proposes, ballot {}",
         steps_down: "ends its ballot",
         follows: "gives up its ballot",
@@ -88,6 +103,7 @@ const FAMILIES: &[FamilyWords] = &[
         letters: ['?', 'P', 'L'],
         campaigns: "prepares ballot {}",
         leads: "leads with ballot {}",
+        terms: "ballots",
         leader: "leader, ballot {}",
         steps_down: "yields to ballot {}",
         follows: "follows ballot {}",
@@ -102,6 +118,8 @@ const FAMILIES: &[FamilyWords] = &[
         letters: ['?', 'C', 'P'],
         campaigns: "proposes itself as primary of view {}",
         leads: "becomes the primary of view {}",
+        terms: "views",
+        leaders: Some(["primary", "primaries"]),
         leader: "primary, view {}",
         steps_down: "is a backup again, in view {}",
         follows: "is a backup in view {}",
@@ -116,6 +134,9 @@ const FAMILIES: &[FamilyWords] = &[
         requests_pre_votes: "looks for a leader",
         campaigns: "is elected",
         leads: "is established as leader",
+        terms: "epochs",
+        leaders: RAFT.leaders,
+        update: RAFT.update,
         leader: "leader, epoch {}",
         steps_down: "follows",
         follows: "follows",

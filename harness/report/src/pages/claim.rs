@@ -1,0 +1,48 @@
+//! The tables of a model checker's claim.
+
+use maud::{Markup, html};
+use tribunal_engine::util::quantity::grouped;
+
+use super::scene::capitalised;
+use crate::claim::Claim;
+
+/// Returns the bounds beside the coverage, and the properties below them.
+pub(super) fn tables(claim: &Claim) -> Markup {
+    if *claim == Claim::default() {
+        return Markup::default();
+    }
+    html! {
+        div.claim {
+            @for bounds in &claim.searches {
+                section {
+                    h2 { (capitalised(&bounds.heading)) }
+                    table {
+                        @for bound in &bounds.rows {
+                            tr.untested[bound.unmet.is_some()] { td { (bound.text) } td { code { (bound.flag) } } }
+                        }
+                    }
+                }
+            }
+            section {
+                h2 { "Coverage" }
+                table {
+                    @for row in &claim.coverage {
+                        @let extent = row.extent.name();
+                        tr { th scope="row" { (row.aspect) } td { b class=(extent) { (extent) } } td { (row.detail) } }
+                    }
+                }
+            }
+            @if !claim.properties.is_empty() {
+                section.properties {
+                    h2 { "Properties" }
+                    table {
+                        thead { tr { th { "name" } th.count { "applied" } th { "meaning" } } }
+                        @for it in &claim.properties {
+                            tr { th scope="row" { (it.name) } td.count { (grouped(it.applied)) } td { (it.meaning) } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
