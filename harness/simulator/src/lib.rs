@@ -15,6 +15,8 @@
 //! own protocols to the `tribunal` command line.
 
 pub mod calls;
+#[doc(hidden)]
+pub mod claim;
 mod compat;
 mod conditions;
 // `tribunal` re-exports this module together with the function of the same name.

@@ -45,6 +45,7 @@
 use std::any::type_name;
 use std::hash::Hash;
 use std::marker::PhantomData;
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
@@ -53,13 +54,14 @@ use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::machine::{Cgroup, resident_bytes};
 use tribunal_engine::util::quantity::size;
 use tribunal_exploration::{
-    Asked, Budget, Fairness, KINDS_MAX, Limits, Reductions, SearchOptions, Strategy, Timeouts,
+    Asked, Budget, Fairness, Goal, KINDS_MAX, Limits, Reductions, SearchOptions, Strategy, Timeouts,
 };
+use tribunal_histories::Logs;
 use tribunal_protocols::Bugs;
-use tribunal_protocols::actor::Actor;
 use tribunal_protocols::actor::interface::{
     Commands, ComparedWith, Interface, RecalledWith, Settings,
 };
+use tribunal_protocols::actor::{Actor, Running, caught};
 use tribunal_protocols::any::{Implementation, implementation, renamed};
 use tribunal_protocols::cluster::SyncMode;
 use tribunal_protocols::explored::Explored;
@@ -69,6 +71,7 @@ use tribunal_protocols::state_machine::{Command, NotACommand};
 use super::explored_outcome::outcome;
 use super::seeds::budget_of_environment;
 use super::{Failure, Topic, Visited, config_field, properties, watchdog};
+use crate::claim::Witness;
 use crate::explore::deep::DeepSearch;
 use crate::explore::{ExploreRequest, explore_protocol_with};
 use crate::runner::protocol_of;
@@ -99,7 +102,17 @@ pub struct Explore<A: Actor> {
     options: SearchOptions,
     deep_states: usize,
     accepted: Vec<Topic>,
+    sometimes: Vec<Condition>,
     actor: PhantomData<fn() -> A>,
+}
+
+/// A condition that some state must meet.
+#[derive(Clone, Debug)]
+struct Condition {
+    name: String,
+    goal: Goal,
+    /// The first panic of the user's closure, which ends the search.
+    panic: Arc<OnceLock<String>>,
 }
 
 /// Explores every run of a small cluster of your protocol. By default: three nodes, one client that writes, one that
@@ -181,6 +194,7 @@ impl<A: Actor> Explore<A> {
             options: SearchOptions::default(),
             deep_states: 0,
             accepted: Vec::new(),
+            sometimes: Vec::new(),
             actor: PhantomData,
         }
     }
@@ -308,6 +322,28 @@ impl<A: Actor> Explore<A> {
         self
     }
 
+    /// Requires that a condition holds in some state, and finds the shortest trace to one. The report lists its steps,
+    /// and [`Visited::trace_to`] returns it. If there is no such state, the verdict is unknown.
+    #[must_use]
+    pub fn sometimes(
+        mut self,
+        name: &str,
+        holds: impl Fn(&Running<'_, A>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let panic = Arc::<OnceLock<String>>::default();
+        let first_panic = Arc::clone(&panic);
+        let goal = Goal::Holds(Arc::new(move |logs: &dyn Logs| {
+            caught(|| holds(&Running::of(logs))).unwrap_or_else(|panicked| {
+                first_panic.get_or_init(|| panicked.to_string());
+                true
+            })
+        }));
+
+        let name = name.to_owned();
+        self.sometimes.push(Condition { name, goal, panic });
+        self
+    }
+
     /// Also searches around this many rare states, which guided simulations reach under all faults. Liveness is checked
     /// there only if there is a [`finally`](Self::finally).
     #[must_use]
@@ -345,6 +381,7 @@ impl<A: Actor> Explore<A> {
     }
 
     /// With [`Topic::Operations`], passes even if an operation never completed, or nothing but panics was checked.
+    /// With [`Topic::Faults`], passes even if a requested fault or a named timer never occurred.
     #[must_use]
     pub fn accept_untested(mut self, topics: impl IntoIterator<Item = Topic>) -> Self {
         self.accepted.extend(topics);
@@ -369,6 +406,7 @@ impl<A: Actor> Explore<A> {
             self.options,
             self.deep_states,
             self.accepted,
+            self.sometimes,
         )
     }
 
@@ -420,6 +458,7 @@ fn search(
     options: SearchOptions,
     deep_states: usize,
     accepted: Vec<Topic>,
+    sometimes: Vec<Condition>,
 ) -> Result<Visited, Failure> {
     let time = budget_of_environment()?.or(request.limits.time);
     request.limits.time = time;
@@ -428,15 +467,34 @@ fn search(
     let searched = watchdog::unless_stuck(time.saturating_add(time / 10 + GRACE), move |_| {
         let deadline = Deadline::in_time(time);
         let refused = |error: anyhow::Error| Failure::refused(error.to_string());
-        let explored = explore_protocol_with(protocol, &request, &options, &mut |_| {
+        let mut watch = |_: &_| {
             let limit = reached_limit(request.limits, deadline);
             if limit.is_none() {
                 thread::park_timeout(TICK);
             }
             limit
-        });
+        };
+        let explored = explore_protocol_with(protocol, &request, &options, &mut watch);
         let (explored, details) = explored.map_err(refused)?;
-        let visited = outcome(protocol, &request, &explored, &details, &accepted)?;
+
+        let mut witnesses = Vec::new();
+        for Condition { name, goal, panic } in sometimes
+            .iter()
+            .filter(|_| explored.counterexample.is_none())
+        {
+            let goal = (name.as_str(), goal.clone());
+            let found = Witness::find(protocol, request.clone(), options.clone(), goal, &mut watch);
+            if let Some(panicked) = panic.get() {
+                return Err(Failure::refused(format!(
+                    "the condition “{name}” {panicked}"
+                )));
+            }
+            witnesses.push(found.map_err(refused)?);
+        }
+
+        let visited = outcome(
+            protocol, &request, &explored, &details, witnesses, &accepted,
+        )?;
         if deep_states == 0 {
             return Ok(visited);
         }
@@ -449,7 +507,7 @@ fn search(
                 reached_limit(request.limits, deadline)
             })
             .map_err(refused)?;
-        visited.with_deep_states(protocol, &deep.coverage, end)
+        visited.with_deep_states(protocol, request.nodes, &deep.coverage, end)
     });
     searched.unwrap_or_else(|| {
         Err(Failure::unknown(format!(

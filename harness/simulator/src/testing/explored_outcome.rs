@@ -8,8 +8,10 @@ use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::conclude::{Decision, Doubt, decide};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Cut, SearchDetails};
+use tribunal_histories::Trace;
 use tribunal_protocols::actor::HAS_NO_TIME;
 use tribunal_protocols::any::Implementation;
+use tribunal_report::claim::{Claim, smoke_test};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::summary::events;
 use tribunal_report::table::last_rows;
@@ -17,8 +19,9 @@ use tribunal_report::{Fact, Report};
 
 use super::outcome::text_of;
 use super::{Failure, Reason, Topic};
+use crate::claim::{SearchSummary, Subject, Witness, of_guided_runs};
 use crate::explore::deep::{DeepCoverage, DeepEnd};
-use crate::explore::{Exploration, ExploreRequest, describe_clients, doubts, why_cut};
+use crate::explore::{Exploration, ExploreRequest, doubts, why_cut};
 use crate::steps::story_of;
 
 /// The most steps that are listed.
@@ -29,6 +32,8 @@ const STEPS_MAX: usize = 60;
 pub struct Visited {
     progress: Progress,
     facts: Vec<Fact>,
+    claim: Claim,
+    witnesses: Vec<Witness>,
     decision: Decision,
 }
 
@@ -48,14 +53,22 @@ impl Visited {
         self.progress.depth
     }
 
+    /// Returns the shortest trace in which the [`sometimes`](super::Explore::sometimes) condition of this name holds.
+    pub fn trace_to(&self, name: &str) -> Option<&Trace> {
+        let witness = self.witnesses.iter().find(|it| it.name == name)?;
+        Some(&witness.trace)
+    }
+
     /// Adds the searches around deep states. Fails if they have found a violation, or were stopped.
     pub(super) fn with_deep_states(
         mut self,
         protocol: &'static dyn Implementation,
+        nodes: usize,
         coverage: &DeepCoverage,
         end: Option<DeepEnd>,
     ) -> Result<Self, Failure> {
         self.facts.push(coverage.fact());
+        self.claim.cover(of_guided_runs(coverage, nodes));
         match end {
             None => {}
             Some(DeepEnd::Stopped(why)) => {
@@ -82,6 +95,11 @@ impl Visited {
 
     fn report(&self) -> Report<'static> {
         let mut report = Report::of_exploration("", &self.decision);
+        if report.status.answer() == Answer::Valid {
+            report.headline += &smoke_test(self.states());
+        }
+        report.claim = self.claim.clone();
+        report.table = Witness::table(&self.witnesses);
         report.facts.extend_from_slice(&self.facts);
         report
     }
@@ -102,6 +120,7 @@ pub(super) fn outcome(
     request: &ExploreRequest,
     explored: &Exploration,
     details: &SearchDetails,
+    conditions: Vec<Result<Witness, Doubt>>,
     accepted: &[Topic],
 ) -> Result<Visited, Failure> {
     if let Some(why) = explored
@@ -115,16 +134,23 @@ pub(super) fn outcome(
 
     let progress = explored.progress;
     let nodes = counted(request.nodes as u64, "node");
-    let clients = describe_clients(&request.budget);
+    let summary = SearchSummary::of(Subject::Actor(protocol.name()), request, explored, details);
     let states = counted(progress.distinct as u64, "state");
     let transitions = counted(progress.generated as u64, "transition");
     let covered = format!("{states}, {transitions}, depth {}", progress.depth);
     let mut facts = vec![
-        Fact::new("ran", format!("{}, {nodes}; {clients}", protocol.name())),
+        Fact::new("ran", format!("{}, {nodes}", protocol.name())),
         Fact::new("covered", covered),
     ];
+    if explored.counterexample.is_some() {
+        facts.push(Fact::new("bounds", summary.bounds().flags()));
+    }
     require_no_violation(protocol, explored, &facts)?;
-    facts.extend(details.events.iter().flat_map(events::facts));
+
+    // The claim has the counts of the checks.
+    let of_events = details.events.iter().flat_map(events::facts);
+    facts.extend(of_events.filter(|fact| fact.label != "checked"));
+    facts.extend(summary.sizes());
 
     // In a test, each operation must succeed in some state. A refusal is not enough.
     let cut = match &explored.cut {
@@ -133,10 +159,22 @@ pub(super) fn outcome(
         }
         cut => cut.clone(),
     };
-    let doubts = doubts(cut.as_ref(), details, why_incomplete);
+    let claim = summary.claim();
+    let mut doubts = doubts(cut.as_ref(), details, why_incomplete);
+    doubts.extend(claim.unused_bounds());
+
+    let mut witnesses = Vec::new();
+    for condition in conditions {
+        match condition {
+            Ok(witness) => witnesses.push(witness),
+            Err(doubt) => doubts.push(doubt),
+        }
+    }
     let visited = Visited {
         progress,
         facts,
+        claim,
+        witnesses,
         decision: decide(Answer::Valid, doubts, accepted),
     };
     visited.require_valid()

@@ -229,3 +229,39 @@ fn a_simulation_does_not_count_the_default_invariant() {
         "{text}"
     );
 }
+
+#[test]
+fn a_condition_must_hold_and_gets_its_shortest_trace() {
+    let search = |count| {
+        small::<RIGHT>().sometimes("greeted", move |nodes| {
+            nodes.iter().filter(|(_, node)| node.is_greeted).count() == count
+        })
+    };
+
+    // One timer fires, and each greeting takes a step.
+    for (count, steps) in [(0, 0), (2, 3)] {
+        let visited = search(count).run().unwrap();
+        assert_eq!(
+            visited.trace_to("greeted").unwrap().end.steps,
+            steps,
+            "{visited}"
+        );
+    }
+    assert!(unknown(search(3)).contains("held in no visited state"));
+
+    let panics = small::<RIGHT>().sometimes("wrong", |_| panic!("oops"));
+    assert_eq!(panics.run().unwrap_err().reason, Reason::Refused);
+}
+
+#[test]
+fn a_named_timer_must_exist() {
+    let search = explore::<Plain>().nodes(1).crashes(0).timeouts_of((), 1);
+    let failure = search.clone().run().unwrap_err();
+    assert!(failure.contains("no node had a timer"), "{failure}");
+
+    let visited = search.accept_untested([Topic::Faults]).run().unwrap();
+    assert!(
+        visited.to_string().contains("needs .crashes(1)"),
+        "{visited}"
+    );
+}

@@ -1,0 +1,79 @@
+//! Finds the shortest trace in which a `sometimes` condition holds.
+
+use tribunal_checkers::Limits;
+use tribunal_engine::conclude::Doubt;
+use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
+use tribunal_engine::util::quantity::counted;
+use tribunal_exploration::{Cut, Goal, Progress, SearchOptions, Strategy};
+use tribunal_histories::Trace;
+use tribunal_protocols::any::Implementation;
+use tribunal_report::table;
+
+use crate::explore::{ExploreRequest, explore_protocol_with, why_cut};
+use crate::steps::story_of;
+
+/// A shortest trace in which a condition holds.
+#[derive(Clone, Debug)]
+pub struct Witness {
+    /// The name of the condition.
+    pub name: String,
+    /// The steps that lead to it.
+    pub trace: Trace,
+    /// The same for a report, below a heading.
+    pub rows: Vec<String>,
+}
+
+impl Witness {
+    /// Searches within the bounds of a request. Returns a doubt if the condition was not reached.
+    ///
+    /// # Errors
+    /// If the request is invalid.
+    pub fn find(
+        protocol: &'static dyn Implementation,
+        mut request: ExploreRequest,
+        mut options: SearchOptions,
+        (name, goal): (&str, Goal),
+        watch: &mut dyn FnMut(&Progress) -> Option<String>,
+    ) -> anyhow::Result<Result<Self, Doubt>> {
+        // Only this order finds the nearest state first. Liveness would only cost time.
+        request.strategy = Strategy::BreadthFirst;
+        request.threads = 1;
+        request.budget.finally = None;
+        options.fairness = None;
+        options.goal = Some(goal);
+
+        let (explored, details) = explore_protocol_with(protocol, &request, &options, watch)?;
+        let Some(trace) = details.witness else {
+            let why = match (explored.violated, explored.cut) {
+                (Some(violated), _) => format!("a breadth-first search violates {violated} first"),
+                (_, None | Some(Cut::Unjudged | Cut::Unanswered(_))) => {
+                    return Ok(Err(Self::never_held(name)));
+                }
+                (_, Some(cut)) => why_cut(&cut),
+            };
+            let why = format!("no trace to “{name}” was found: {why}");
+            return Ok(Err(Doubt::Incomplete(why)));
+        };
+
+        let (_, story) = story_of(protocol, &trace, Limits::default())?;
+        let steps = counted(trace.end.steps as u64, "step");
+        let mut rows = vec![format!("shortest trace to “{name}”: {steps}")];
+        rows.extend(table::of_story(&story));
+        let name = name.to_owned();
+        Ok(Ok(Self { name, trace, rows }))
+    }
+
+    /// Returns the doubt for a condition that held in no visited state.
+    pub fn never_held(name: &str) -> Doubt {
+        let cause = Cause::Explained(format!(
+            "“{name}” held in no visited state; widen the bounds"
+        ));
+        let message = name.to_owned();
+        Doubt::Unmet(Unmet::new(Obligation::Assertion { message }, cause))
+    }
+
+    /// Returns the rows of several traces, with empty ones between them.
+    pub fn table<'a>(all: impl IntoIterator<Item = &'a Self>) -> Vec<String> {
+        Vec::from_iter(all.into_iter().map(|it| it.rows.clone())).join(&String::new())
+    }
+}
