@@ -18,7 +18,7 @@ use tribunal_protocols::scenario::Scenario;
 use tribunal_report::directory::write_text;
 use tribunal_report::exit::Failure;
 use tribunal_report::explain::labelled;
-use tribunal_report::explanation::Explanation;
+use tribunal_report::explanation::{Explanation, is_doubtful};
 use tribunal_report::pages::html;
 use tribunal_simulator::replay::Replayed;
 use tribunal_simulator::runner::runner;
@@ -108,6 +108,8 @@ impl<'a> Replay<'a> {
              see its steps"
         } else if self.run.verdict.answer() != Answer::Invalid {
             "these steps do not fail, so there is nothing to shrink; name the trace of a failure"
+        } else if is_doubtful(self.trace) {
+            "this counterexample depends on clocks, and may be no bug; use `replay -v` to see its steps"
         } else {
             return Ok(());
         };

@@ -13,6 +13,7 @@ use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Trace;
 use tribunal_report::directory::kept;
+use tribunal_report::explanation::is_doubtful;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
 
@@ -72,7 +73,7 @@ pub(super) fn replay(
     rows.truncate(args.until.map_or(usize::MAX, |last| last.saturating_add(1)));
 
     let verdict = &replay.run.verdict;
-    let mut report = if verdict.answer() == Answer::Invalid {
+    let mut report = if verdict.answer() == Answer::Invalid && !is_doubtful(trace) {
         let mut failure = replay.explain();
         let reproduce = inputs
             .first()
@@ -122,9 +123,18 @@ pub(super) fn replay(
     Ok(publisher.finish(report, exit))
 }
 
-/// Returns the report on steps that do not fail.
+/// Returns the report on steps that prove no bug.
 fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) -> Report<'a> {
     let (trace, verdict) = (replay.trace, &replay.run.verdict);
+    if verdict.answer() == Answer::Invalid {
+        let why = format!(
+            "this counterexample depends on clocks, and may be no bug; test the program with `tribunal audit maelstrom`\n{}",
+            replay.explain().headline()
+        );
+        let decision = decide(Answer::Unknown, vec![Doubt::Incomplete(why)], &[]);
+        return Report::of_decision(name, &decision, "");
+    }
+
     let mut doubts = Vec::new();
     if trace.end.violated == LIVENESS {
         doubts.push(Doubt::Omitted(Omission::LivenessNotReplayed));
