@@ -12,14 +12,14 @@ use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Progress, Reductions};
+use tribunal_exploration::{Progress, Reductions, SearchOptions};
 use tribunal_histories::Trace;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::scenario::{SCENARIOS, Scenario};
 use tribunal_report::explain::violation_label;
-use tribunal_simulator::explore::{ExploreRequest, explore_protocol};
+use tribunal_simulator::explore::{ExploreRequest, explore_protocol_with};
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::{PlanError, runner};
@@ -250,9 +250,9 @@ pub fn by_exploration(
     let Some(flags) = bug.explored else {
         return Ok(None);
     };
-    let mut request = request(protocol, bug, flags)?;
+    let (mut request, options) = request(protocol, bug, flags)?;
     request.reductions = reductions.unwrap_or(request.reductions);
-    search(protocol, bug, &request, CPU_MAX, stop).map(Some)
+    search(protocol, bug, &request, &options, CPU_MAX, stop).map(Some)
 }
 
 /// Makes the small searches of the protocol, as `tribunal explore PROTOCOL` does, until one finds the bug.
@@ -264,8 +264,8 @@ fn by_searches(
     let rows = runner(protocol).quick();
     let mut attempt = Attempt::new(FoundBy::Searches, format!("{} searches", rows.len()));
     for row in rows {
-        let request = request(protocol, bug, row.flags)?;
-        let one = search(protocol, bug, &request, SEARCH_CPU_MAX, stop)?;
+        let (request, options) = request(protocol, bug, row.flags)?;
+        let one = search(protocol, bug, &request, &options, SEARCH_CPU_MAX, stop)?;
         if let Some(found) = one.found {
             let at = row.name.to_owned();
             attempt.found = Some(Detection { at, ..found });
@@ -277,9 +277,13 @@ fn by_searches(
 }
 
 /// Returns the search that `tribunal explore` makes with these flags, with the bug switched on.
-fn request(protocol: &'static Protocol, bug: &Bug, flags: &str) -> anyhow::Result<ExploreRequest> {
+fn request(
+    protocol: &'static Protocol,
+    bug: &Bug,
+    flags: &str,
+) -> anyhow::Result<(ExploreRequest, SearchOptions)> {
     let args = Args::of_words(protocol.name, &format!("--bugs {} {flags}", bug.id));
-    let request = args.and_then(|args| args.request(protocol));
+    let request = args.and_then(|args| Ok((args.request(protocol)?, args.options()?)));
     request.map_err(exploration_error)
 }
 
@@ -288,6 +292,7 @@ fn search(
     protocol: &'static Protocol,
     bug: &'static Bug,
     request: &ExploreRequest,
+    options: &SearchOptions,
     cpu_max: Duration,
     stop: &dyn Fn() -> bool,
 ) -> anyhow::Result<Attempt> {
@@ -302,7 +307,8 @@ fn search(
     };
 
     let protocol = runner(protocol).stepped().map_err(exploration_error)?;
-    let explored = explore_protocol(protocol, request, &mut watch).map_err(exploration_error)?;
+    let (explored, _) =
+        explore_protocol_with(protocol, request, options, &mut watch).map_err(exploration_error)?;
     let progress = explored.progress;
     let budget = counted(progress.distinct as u64, "state");
     let mut attempt = Attempt::new(FoundBy::Exploration, budget);

@@ -157,7 +157,7 @@ fn summary(args: &Args, name: &str, searched: &FinishedSearch) -> Report<'static
     if let Some(id) = searched.violated() {
         report.headline = format!("{} is violated", property_label(searched.protocol.name, id));
     }
-    facts::describe(searched, &mut report);
+    facts::describe(searched, &[], &mut report);
     report
 }
 
@@ -172,7 +172,7 @@ fn row(name: &str, searched: &FinishedSearch) -> String {
         progress.depth,
         searched.cpu.as_secs_f64(),
         searched.peak_bytes >> 20,
-        searched.scope.settings(),
+        searched.scope.settings().join(", "),
     );
     row.trim_end().to_owned()
 }

@@ -1,8 +1,7 @@
-//! Bounds of a search, as they are written on the command line and shown in reports.
+//! Parses the bounds and reductions of a search.
 
-use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Programs, Reductions, Timeouts};
-use tribunal_simulator::explore::{ExploreRequest, describe_clients};
+use tribunal_exploration::{Asked, Atomicity, KINDS_MAX, Reductions, Timeouts};
+use tribunal_simulator::explore::ExploreRequest;
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
 pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
@@ -17,6 +16,9 @@ pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
     for part in text.split(',') {
         match part.split_once('=') {
             None => timeouts.others = many(part)?,
+            Some((kind, _)) if timeouts.named.iter().any(|it| it.0 == kind.trim()) => {
+                return Err(format!("`{kind}` is named twice; give it one number"));
+            }
             Some((kind, number)) => timeouts.named.push((kind.trim().to_owned(), many(number)?)),
         }
     }
@@ -35,29 +37,24 @@ pub(super) fn asked(text: &str) -> Result<Asked, String> {
     }
 }
 
-/// The possible sizes of a step, each with its name and its description in reports.
-const GRAINS: [(&str, Atomicity, &str); 5] = [
-    ("packets", Atomicity::Packets, "one packet per step"),
-    (
-        "answers",
-        Atomicity::Answers,
-        "replies arrive at once or never",
-    ),
-    ("elections", Atomicity::Elections, "elections in one step"),
-    ("exchanges", Atomicity::Exchanges, "exchanges in one step"),
-    ("rounds", Atomicity::Rounds, "rounds in one step"),
-];
-
-pub(super) fn grain(text: &str) -> Result<Atomicity, String> {
-    let found = GRAINS.iter().find(|(name, ..)| *name == text);
-    found.map(|(_, grain, _)| *grain).ok_or_else(|| {
-        "expected `packets`, `answers`, `elections`, `exchanges` or `rounds`".to_owned()
-    })
+pub(super) fn grain(text: &str) -> Result<Atomicity, &'static str> {
+    match text {
+        "packets" => Ok(Atomicity::Packets),
+        "answers" => Ok(Atomicity::Answers),
+        "elections" => Ok(Atomicity::Elections),
+        "exchanges" => Ok(Atomicity::Exchanges),
+        "rounds" => Ok(Atomicity::Rounds),
+        _ => Err("expected `packets`, `answers`, `elections`, `exchanges` or `rounds`"),
+    }
 }
 
 /// Parses `all`, `none`, `nodes,moot`, or `-moot`.
 pub(crate) fn reductions(text: &str) -> Result<Reductions, String> {
     let without = text.starts_with('-');
+    if !without && text.split(',').any(|name| name.trim().starts_with('-')) {
+        return Err("list either the reductions to use, or with `-` those to leave out".to_owned());
+    }
+
     let mut chosen = match text {
         "all" => return Ok(Reductions::ALL),
         "none" => return Ok(Reductions::NONE),
@@ -87,7 +84,7 @@ pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) ->
         moot,
         inert,
         history,
-        order,
+        ..
     } = request.reductions;
 
     let once = request.budget.duplicates == 0 && request.budget.resends == 0;
@@ -102,7 +99,6 @@ pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) ->
         (moot, "packets without effect are skipped"),
         (inert, "counters are compared by rank"),
         (history, "concurrent client events are unordered"),
-        (order, "commuting actions are tried in one order"),
     ];
     parts.retain(|(is_on, _)| *is_on);
     let parts: Vec<_> = parts.iter().map(|(_, what)| *what).collect();
@@ -111,64 +107,6 @@ pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) ->
     } else {
         parts.join("; ")
     }
-}
-
-/// Describes the bounds of a search: `terms up to 2, 2 timeouts, 1 crash, one packet per step, no clients`.
-pub(super) fn describe(budget: &Budget) -> String {
-    let mut parts = Vec::from_iter(budget.term.map(|term| format!("terms up to {term}")));
-    let timeouts = |count: Option<u8>, noun: &str| match count {
-        Some(count) => counted(count.into(), noun),
-        None => format!("unlimited {noun}s"),
-    };
-    let Timeouts { named, others } = &budget.timeouts;
-    let (waits, named): (Vec<_>, Vec<_>) =
-        named.iter().partition(|(kind, _)| kind == Programs::WAIT);
-    for (kind, count) in &named {
-        parts.push(timeouts(*count, &format!("{kind} timeout")));
-    }
-    let other = if named.is_empty() { "" } else { "other " };
-    parts.push(timeouts(*others, &format!("{other}timeout")));
-    parts.extend(waits.iter().map(|(kind, count)| timeouts(*count, kind)));
-
-    let plural = if budget.crashes == 1 { "" } else { "es" };
-    let within = if budget.crash_within_steps {
-        " (also within steps)"
-    } else {
-        ""
-    };
-    parts.push(format!("{} crash{plural}{within}", budget.crashes));
-
-    let nonzero = |count: u8| (count > 0).then_some(u64::from(count));
-    let optional = [
-        (nonzero(budget.duplicates), "duplicate"),
-        (nonzero(budget.drops), "drop"),
-        (nonzero(budget.cuts), "partition"),
-        (nonzero(budget.resends), "resend"),
-        (nonzero(budget.late), "late packet"),
-        (budget.restarts.map(u64::from), "restart"),
-        (budget.actors.map(|actors| actors as u64), "active node"),
-        (budget.contacts.map(u64::from), "contacted peer"),
-    ];
-    parts.extend(
-        optional
-            .into_iter()
-            .filter_map(|(count, noun)| Some(counted(count?, noun))),
-    );
-
-    if budget.silent_start {
-        parts.push("startup messages dropped".to_owned());
-    }
-    if !budget.begin.is_empty() {
-        parts.push(format!("starting with {}", budget.begin.join(", ")));
-    }
-    if budget.in_order {
-        parts.push("FIFO links".to_owned());
-    }
-    let grain = GRAINS.iter().find(|(_, grain, _)| *grain == budget.grain);
-    parts.extend(grain.map(|(.., words)| (*words).to_owned()));
-
-    parts.push(describe_clients(budget));
-    parts.join(", ")
 }
 
 #[cfg(test)]
@@ -184,6 +122,7 @@ mod tests {
         let named = named.map(|(kind, count)| (kind.to_owned(), count));
         assert_eq!((both.others, &both.named[..]), (Some(1), &named[..]));
         assert_eq!(timeouts("election=3").unwrap().others, Some(0));
+        assert!(timeouts("election=1,election=2").is_err());
         assert!(timeouts("few").is_err());
         assert!(timeouts("a=1,b=1,c=1,d=1,e=1,f=1,g=1,h=1").is_err());
     }
@@ -195,6 +134,7 @@ mod tests {
         assert!(moot.moot && !moot.nodes && !moot.order);
         let but = reductions("-moot,-nodes").unwrap();
         assert!(!but.moot && !but.nodes && but.order);
+        assert!(reductions("moot,-nodes").is_err());
         assert!(reductions("magic").is_err());
     }
 }

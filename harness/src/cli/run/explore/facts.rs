@@ -10,15 +10,17 @@ use tribunal_report::explain::labelled;
 use tribunal_report::{Checked, Fact, Report};
 
 use super::searched::FinishedSearch;
-use super::{bounds, reached, scope};
+use super::{bounds, reached};
 use crate::cli::shown_name;
 
-/// Adds the bounds, the size and the coverage of a search to a report.
-pub(super) fn describe(searched: &FinishedSearch, report: &mut Report<'_>) {
+/// Adds the bounds, the size and the coverage of a search to a report. Other searches have exercised the properties in
+/// `elsewhere`.
+pub(super) fn describe(searched: &FinishedSearch, elsewhere: &[&str], report: &mut Report<'_>) {
     let explored = &searched.explored;
     report.elapsed = searched.elapsed;
-    report.checked = checked(searched);
+    report.checked = checked(searched, elsewhere);
     report.statistics.extend(statistics(searched));
+    report.statistics.extend(searched.summary().sizes());
 
     let covered = format!(
         "{}, depth {}, in {:.1} s",
@@ -29,8 +31,12 @@ pub(super) fn describe(searched: &FinishedSearch, report: &mut Report<'_>) {
     report.add_fact("ran", ran(searched));
     report.add_fact("covered", covered);
     if explored.counterexample.is_none() {
-        report.add_fact("reached", reached::describe(searched.details.reached));
-        report.facts.extend(searched.scope.facts());
+        let reached = reached::in_words(searched.details.reached, searched.summary().words());
+        report.claim = searched.claim();
+        report.add_fact("reached", reached);
+        report.facts.extend(searched.scope.facts(elsewhere));
+    } else {
+        report.add_fact("bounds", searched.bounds().flags());
     }
     report.facts.extend(workers(searched));
     if let Some(folder) = checkpoint_folder(searched) {
@@ -42,52 +48,15 @@ pub(super) fn describe(searched: &FinishedSearch, report: &mut Report<'_>) {
         report.add_fact("checkpoint", text);
     }
     report.facts.extend(fairness(searched));
-
-    // Missing coverage matters most if it may be why the verdict is unknown.
-    if explored.cut.is_some() {
-        report.facts.extend(coverage(searched));
-    } else {
-        report.statistics.extend(coverage(searched));
-    }
-
-    let mut untested = searched.properties().to_vec();
-    untested.retain(|info| !explored.tested.contains(&info.id));
-    if !untested.is_empty() {
-        let names = scope::names(&untested);
-        report.statistics.push(Fact::new("untested", names));
-    }
 }
 
-/// Describes what was searched. A violation holds whatever was left out, so of its scope it gets only the settings.
 fn ran(searched: &FinishedSearch) -> String {
-    let mut text = format!(
-        "{}, {}",
-        shown_name(searched.protocol.name),
-        bounds_of(searched)
-    );
-    let settings = searched.scope.settings();
-    if searched.violated().is_some() && !settings.is_empty() {
-        text += &format!("; {settings}");
-    }
-    text
-}
-
-/// Describes the cluster and the bounds of a search.
-pub(super) fn bounds_of(searched: &FinishedSearch) -> String {
-    let request = &searched.request;
-    let mut text = counted(request.nodes as u64, "node");
-    for bug in searched.protocol.bugs_in(request.bugs) {
+    let nodes = counted(searched.request.nodes as u64, "node");
+    let mut text = format!("{}, {nodes}", shown_name(searched.protocol.name));
+    for bug in searched.protocol.bugs_in(searched.request.bugs) {
         text += &format!(", planted bug {}", labelled(bug.name, bug.id));
     }
-
-    text += "; ";
-    if searched.options.unordered_disks {
-        text += "unordered disks, ";
-    }
-    if request.budget.term.is_none() {
-        text += "any term, ";
-    }
-    text + &bounds::describe(&request.budget)
+    text
 }
 
 pub(super) fn checkpoint_folder(searched: &FinishedSearch) -> Option<&Path> {
@@ -178,24 +147,12 @@ pub(super) fn not_reached(protocol: &Protocol, hit: &[&str]) -> Option<Fact> {
     (!probes.is_empty()).then(|| Fact::new("not reached", probes.join("; ")))
 }
 
-fn coverage(searched: &FinishedSearch) -> Vec<Fact> {
-    let explored = &searched.explored;
-    let mut facts = Vec::from_iter(not_reached(searched.protocol, &explored.probes));
-    if let Some(operation) = &searched.request.budget.finally {
-        let states = counted(explored.healed as u64, "state");
-        facts.push(Fact::new(
-            "liveness",
-            format!("`{operation}` was tried from {states}"),
-        ));
-    }
-    facts
-}
-
 /// Lists the properties that a search has checked.
-fn checked(searched: &FinishedSearch) -> Vec<Checked> {
+fn checked(searched: &FinishedSearch, elsewhere: &[&str]) -> Vec<Checked> {
     let mut checked = Vec::new();
     for info in searched.properties() {
-        if searched.explored.tested.contains(&info.id) || searched.violated() == Some(info.id) {
+        let is_tested = searched.explored.tested.contains(&info.id) || elsewhere.contains(&info.id);
+        if is_tested || searched.violated() == Some(info.id) {
             checked.push(Checked::of(info));
         }
     }

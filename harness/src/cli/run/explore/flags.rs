@@ -58,6 +58,10 @@ const HELP: Help = Help {
             "find a planted bug",
         ),
         (
+            "tribunal explore raft --terms 2 --timeouts 2 --sometimes 'leader stepped down'",
+            "the shortest trace to a condition",
+        ),
+        (
             "tribunal explore --near target/tribunal/latest",
             "the shortest trace to a known failure",
         ),
@@ -109,8 +113,15 @@ pub(crate) struct Args {
     #[arg(allow_hyphen_values = true)]
     pub(super) properties: Vec<String>,
 
-    /// With `operations`, pass even if an operation was never answered, or a named property never exercised. With `leaders`,
-    /// pass even if a program never elected a second leader
+    /// Require that a built-in protocol reaches this condition, and show the shortest trace to it. Takes a part of its
+    /// text, such as 'stepped down'; an unknown one lists them all. Repeat the flag for more conditions
+    #[arg(long, value_name = "CONDITION")]
+    #[arg(conflicts_with_all = ["all_searches", "serve", "near", "shard", "worker", "command"])]
+    pub(super) sometimes: Vec<String>,
+
+    /// With `operations`, pass even if an operation was never answered, or a named property or condition never applied.
+    /// With `faults`, even if a fault or a named timer never occurred. With `leaders`, even if a program never elected a
+    /// second leader, and with `nodes`, even if one of its nodes never answered
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) accept_untested: Vec<Topic>,
 
@@ -133,8 +144,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", conflicts_with_all = ["all_searches", "serve", "shard"])]
     pub(super) deep_states: Option<usize>,
 
-    /// State-space reductions: `all`, `none`, a list of nodes, absorb, moot, inert,
-    /// history and order, or `-NAME` for all except that one
+    /// State-space reductions: `all`, `none`, a list of nodes, absorb, moot, inert and history, or `-NAME` for all
+    /// except that one. `order` is deprecated, and has no effect
     #[arg(long, value_name = "NAMES", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
     pub(super) reduce: Reductions,
 
@@ -292,6 +303,10 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "N")]
     pub(super) contacts: Option<u8>,
 
+    /// Maximum exchanges that break off, which loses their remaining packets [default: any number]
+    #[arg(long, value_name = "N", conflicts_with = "serve")]
+    pub(super) breaks: Option<u8>,
+
     /// Maximum packets in flight after their exchange has ended
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) late: u8,
@@ -301,8 +316,8 @@ pub(super) struct Bounds {
     pub(super) silent_start: bool,
 
     /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. A program
-    /// takes `fire n0`, `invoke n0 write x 1`, `isolate n0` and `heal`. Repeat the flag for more steps.
-    /// They count only towards --terms
+    /// takes `fire n0`, `invoke n0 write x 1`, `isolate n0`, `heal`, `break 2`, `delay 2` and `release`. Repeat the
+    /// flag for more steps. They count only towards --terms
     #[arg(long, value_name = "STEP")]
     pub(super) begin: Vec<String>,
 
@@ -424,7 +439,10 @@ impl Args {
         Ok(Self {
             protocol: preset.protocol,
             set: preset.set,
-            bounds: preset.bounds,
+            bounds: Bounds {
+                breaks: self.bounds.breaks.or(preset.bounds.breaks),
+                ..preset.bounds
+            },
             properties: if self.properties.is_empty() {
                 preset.properties
             } else {
@@ -454,6 +472,13 @@ impl Args {
 
         let properties = self.properties.iter().map(|id| id.trim().to_owned());
         let properties: Vec<_> = properties.filter(|id| !id.is_empty()).collect();
+        let is_chosen = |id: &String| !id.starts_with('-') && id != "all" && id != "on";
+        if properties.iter().any(is_chosen) && properties.iter().any(|id| id.starts_with('-')) {
+            return Err(Failure::usage(
+                "--properties mixes names with `-NAME`; list either those to check, or those to leave out",
+            ));
+        }
+
         Ok(ExploreRequest {
             nodes: usize::from(self.bounds.nodes),
             bugs,
@@ -486,7 +511,7 @@ impl Args {
     }
 
     /// Returns the options that decide what is searched.
-    pub(super) fn options(&self) -> Result<SearchOptions, Failure> {
+    pub(crate) fn options(&self) -> Result<SearchOptions, Failure> {
         if self.bounds.unordered_disks && self.bounds.sync != SyncMode::Explicit {
             return Err(Failure::usage(
                 "--unordered-disks needs `--sync explicit`, because otherwise no write is unsynced",
@@ -495,6 +520,7 @@ impl Args {
 
         let mut options = SearchOptions::default();
         options.unordered_disks = self.bounds.unordered_disks;
+        options.breaks = self.bounds.breaks;
         options.fairness = self.fairness.map(|assumption| match assumption {
             Assumption::Weak => Fairness::Weak,
             Assumption::SingleLeader => Fairness::SingleLeader,

@@ -105,6 +105,7 @@ impl Args {
             protocol_named(&self.protocol).and_then(|protocol| super::main_search(self, protocol));
         let is_other = self.near.is_some()
             || self.serve.is_some()
+            || !self.sometimes.is_empty()
             || self.deep_states.is_some()
             || self.long.shard.is_some()
             || self.long.worker.is_some();

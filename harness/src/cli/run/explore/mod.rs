@@ -16,6 +16,7 @@ mod report;
 mod scope;
 mod searched;
 mod serve;
+mod sometimes;
 mod watch;
 mod widening;
 mod wider;
@@ -83,6 +84,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         failure
     })?;
     check_operations(args, protocol)?;
+    sometimes::probes(args, protocol)?;
     let main = main_search(args, protocol)?;
     if let Some(address) = args.serve {
         return serve::run(&main, protocol, address);

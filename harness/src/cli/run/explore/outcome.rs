@@ -5,19 +5,22 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::Shard;
+use tribunal_exploration::{Atomicity, Shard};
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::claim::{Claim, Coverage, Extent, SMOKE_TEST_STATES, smoke_test};
 use tribunal_report::directory::write_json;
 use tribunal_report::{Fact, Report};
+use tribunal_simulator::claim::of_guided_runs;
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd};
 
 use super::deep;
-use super::facts::{self, bounds_of, checkpoint_folder, not_reached};
+use super::facts::{self, checkpoint_folder, not_reached};
 use super::flags::Args;
 use super::long::SHARD_FILE;
-use super::recommended::Totals;
+use super::recommended::{SIZES, Totals};
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
+use super::sometimes::Witnesses;
 use crate::cli::report::publish::test_case;
 use crate::cli::{Exit, shown_name};
 
@@ -43,7 +46,7 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub(super) fn report(
-        mut self,
+        self,
         mut reporter: Reporter<'_>,
         protocol: &Protocol,
     ) -> anyhow::Result<Exit> {
@@ -51,13 +54,6 @@ impl Outcome {
             && !matches!(end, DeepEnd::Stopped(_))
         {
             return deep::report_violation(reporter, protocol, end, coverage);
-        }
-
-        // The headline is about the main search alone, but the coverage is that of all searches.
-        let headline = self.headline();
-        if let (Some(main), Some(totals)) = (&mut self.main, &self.totals) {
-            main.explored.probes = totals.probes.iter().copied().collect();
-            main.explored.tested = totals.tested.iter().copied().collect();
         }
 
         let mut violations = Vec::new();
@@ -69,11 +65,30 @@ impl Outcome {
         }
 
         let args = reporter.args;
-        let mut report = reporter.conclude(&violations, self.doubts(args));
-        if let (Answer::Valid, Some(headline)) = (report.status.answer(), headline) {
-            report.headline = headline;
+        let mut witnesses = Witnesses::default();
+        if violations.is_empty() {
+            let others = self.totals.iter().flat_map(Totals::side_searches);
+            let searches = Vec::from_iter(self.main.iter().chain(others.map(|(_, it)| it)));
+            witnesses = Witnesses::find(args, protocol, &searches)?;
+        }
+
+        let doubts = [self.doubts(args), witnesses.doubts.clone()].concat();
+        let mut report = reporter.conclude(&violations, doubts);
+        if let Some(main) = &self.main
+            && report.status.answer() == Answer::Valid
+        {
+            report.headline = self.headline().unwrap_or(report.headline);
+            if main.options.shard.is_none() {
+                report.headline += &smoke_test(main.states());
+                reporter.publisher.conclusion["states"] = main.states().into();
+            }
         }
         self.describe(args, protocol, &mut report);
+
+        let mut json = self.json(args, protocol);
+        if !args.sometimes.is_empty() {
+            json["sometimes"] = witnesses.publish(&reporter, &mut report).into();
+        }
 
         if let (Some(totals), Some(_)) = (&self.totals, args.budget) {
             reporter.publisher.runs = totals.states.len() as u64;
@@ -81,7 +96,7 @@ impl Outcome {
         } else if violations.is_empty() {
             report.add_link("next", self.next_command(protocol));
         }
-        Ok(reporter.finish(report, &self.json(args, protocol)))
+        Ok(reporter.finish(report, &json))
     }
 
     fn doubts(&self, args: &Args) -> Vec<Doubt> {
@@ -102,9 +117,19 @@ impl Outcome {
 
         // Another shard may exercise what this one does not.
         if let Some(main) = self.main.as_ref().filter(|it| it.options.shard.is_none()) {
-            doubts.extend(args.unexercised(&main.explored.tested));
+            let tested = [&main.explored.tested, self.tested_by_any()].concat();
+            doubts.extend(args.unexercised(&tested));
+            // A misspelt timer may be the cause of the other doubts.
+            doubts.splice(0..0, args.unused_bounds(&main.claim()));
         }
         doubts
+    }
+
+    /// Returns the properties that any recommended search has exercised.
+    fn tested_by_any(&self) -> &[&'static str] {
+        self.totals
+            .as_ref()
+            .map_or(&[], |it| it.tested.iter().as_slice())
     }
 
     /// Returns the headline of a valid verdict, if there is more to say than that the search was complete.
@@ -121,7 +146,7 @@ impl Outcome {
 
         let tested = &main.explored.tested;
         let known = KNOWN_FOR.iter().find(|(id, _)| tested.contains(id));
-        let claim = match (known, tested.len()) {
+        let claim = match (known, main.summary().properties().len()) {
             (_, 0) => return None,
             (Some((_, name)), 1) => format!("{name} holds"),
             (Some((_, name)), 2) => format!("{name} and 1 other property hold"),
@@ -134,16 +159,28 @@ impl Outcome {
 
     fn describe(&self, args: &Args, protocol: &Protocol, report: &mut Report<'_>) {
         if let Some(main) = &self.main {
-            facts::describe(main, report);
-        } else if let Some(totals) = &self.totals {
-            let hit = totals.probes.iter().as_slice();
+            facts::describe(main, self.tested_by_any(), report);
+        }
+        let of_all = self.totals.as_ref().map(|it| it.probes.iter().as_slice());
+        if let Some(hit) = of_all.or(self.main.as_ref().map(|it| &it.explored.probes[..])) {
             report.statistics.extend(not_reached(protocol, hit));
         }
+
         if let Some(name) = &self.name {
             report.add_fact("search", name);
         }
         if let Some(totals) = &self.totals {
             self.describe_other_searches(args, totals, report);
+            cover_by_side_searches(&mut report.claim, totals);
+        }
+        if let Some(deep) = &self.deep {
+            let nodes = match self.totals {
+                Some(_) => SIZES.last().copied(),
+                None => self.main.as_ref().map(|it| it.request.nodes),
+            };
+            report
+                .claim
+                .cover(of_guided_runs(deep, nodes.unwrap_or_default()));
         }
         report
             .facts
@@ -156,18 +193,20 @@ impl Outcome {
         let complete = totals.completed.len();
         let states = totals.distinct() - self.main.as_ref().map_or(0, FinishedSearch::states);
         let mut text = format!("{complete} of {searches} complete");
-        if complete < searches {
-            text += ", the rest cut off at a depth or a limit";
-        }
         text += &format!(
             " ({}, and {} on random walks)",
             counted(states as u64, "state"),
             grouped(totals.walked as u64)
         );
-        report.add_fact("other bounds", text);
+        let cut_off = totals.cut_off.iter().filter(|(_, it)| !it.is_random());
+        let cut_off = Vec::from_iter(cut_off.map(|(name, _)| name.as_str()));
+        if !cut_off.is_empty() && args.budget.is_none() {
+            text += &format!("; cut off: {}", cut_off.join(", "));
+        }
+        report.add_fact("side searches", text);
 
         let lines = totals.completed.iter();
-        let lines = lines.map(|(name, searched)| format!("{name}: {}", bounds_of(searched)));
+        let lines = lines.map(|(name, searched)| format!("{name}: {}", searched.bounds().flags()));
         let text = lines.collect::<Vec<_>>().join("\n");
         report.statistics.push(Fact::new("completed", text));
         if args.budget.is_none() {
@@ -178,7 +217,7 @@ impl Outcome {
         let completed = totals.completed.iter().map(|(_, searched)| searched);
         if let Some(largest) = completed.chain(main).max_by_key(|it| it.states()) {
             let states = counted(largest.states() as u64, "state");
-            let text = format!("complete with {states}: {}", bounds_of(largest));
+            let text = format!("complete with {states}: {}", largest.bounds().flags());
             report.add_fact("largest", text);
         }
         if !totals.open.is_empty() {
@@ -214,6 +253,11 @@ impl Outcome {
             return json;
         };
 
+        if self.main.is_some() {
+            json["exploration"]["probes"] = json!(totals.probes);
+            json["exploration"]["tested"] = json!(totals.tested);
+        }
+
         let completed = totals.completed.iter().map(|(name, searched)| {
             json!({
                 "name": name,
@@ -231,5 +275,29 @@ impl Outcome {
             json["probes"] = json!(totals.probes);
         }
         json
+    }
+}
+
+/// Names the largest side search for each aspect that the main search covers less.
+fn cover_by_side_searches(claim: &mut Claim, totals: &Totals) {
+    for (name, searched) in totals.side_searches() {
+        let nodes = counted(searched.request.nodes as u64, "node");
+        let states = counted(searched.states() as u64, "state");
+        let mut detail = format!("in side search `{name}`: {nodes}, {states}");
+        if searched.request.budget.grain != Atomicity::Packets {
+            detail += ", coarse steps";
+        }
+        if searched.states() < SMOKE_TEST_STATES {
+            detail += ", a smoke test";
+        }
+
+        let rows = searched.summary().coverage().into_iter();
+        claim.cover(rows.map(|row| match row.extent {
+            Extent::Untested => row,
+            _ => Coverage {
+                detail: detail.clone(),
+                ..row
+            },
+        }));
     }
 }

@@ -2,23 +2,26 @@
 
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
-use tribunal_engine::util::quantity::counted;
+use tribunal_engine::run::events::words::FamilyWords;
 use tribunal_exploration::{Budget, Reached};
 
-/// Returns `2 leaders, a completed write, and a read after it`.
-pub(super) fn describe(reached: Reached) -> String {
-    let leaders = match reached.leaders {
-        0 => "no known leader".to_owned(),
-        count => counted(count.into(), "leader"),
-    };
+/// Returns `2 leaders, a completed write, and a read after it`, in the words of a protocol.
+pub(super) fn in_words(reached: Reached, words: &FamilyWords) -> String {
+    let update = words.update;
     let operations = if reached.read_after_write {
-        "a completed write, and a read after it"
+        format!("a completed {update}, and a read after it")
     } else if reached.write {
-        "a completed write, but no read after it"
+        format!("a completed {update}, but no read after it")
     } else {
-        "and no completed write"
+        format!("no completed {update}")
     };
-    format!("{leaders}, {operations}")
+
+    match (words.leaders, reached.leaders) {
+        (None, _) => operations,
+        (Some([one, _]), 0) => format!("no known {one}, {operations}"),
+        (Some([one, _]), 1) => format!("1 {one}, {operations}"),
+        (Some([_, several]), count) => format!("{count} {several}, {operations}"),
+    }
 }
 
 /// Returns a doubt if the clients could read a key after writing it, but did so on no path.

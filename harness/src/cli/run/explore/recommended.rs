@@ -11,6 +11,8 @@
 //! A small search may show only that a rule is broken: a leader commits an entry of an earlier term. The aimed searches
 //! then look for the harm that follows: a committed entry is lost.
 
+use std::cmp::Reverse;
+
 use tribunal_checkers::properties::step_rules;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
@@ -50,7 +52,7 @@ const STATES_PER_DEEP_STATE: usize = 4_000;
 const DEEP_STATES_MAX: usize = 2_000;
 
 /// The sizes of the clusters that lead to deep states.
-const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
+pub(super) const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
 
 /// The violations that are a harm in themselves. Any other property restates a rule that prevents one.
 const HARMS: [&str; 6] = ["RI1", "RI4", "RI5", "RI6", LINEARIZABILITY, LIVENESS];
@@ -71,6 +73,8 @@ pub(super) struct Pending {
 pub(super) struct Totals {
     /// The complete searches besides the default one, with their names.
     pub(super) completed: Vec<(String, FinishedSearch)>,
+    /// The last attempt of each search that was cut off, by its name.
+    pub(super) cut_off: SortedMap<String, FinishedSearch>,
     /// The names of the exhaustive presets that were not completed.
     pub(super) open: Vec<&'static str>,
     /// The number of exhaustive presets.
@@ -88,6 +92,20 @@ pub(super) struct Totals {
 impl Totals {
     pub(super) fn distinct(&self) -> usize {
         self.states.values().sum()
+    }
+
+    /// Returns the searches besides the default one with their names: the complete ones first, and larger before smaller.
+    pub(super) fn side_searches(&self) -> Vec<(&String, &FinishedSearch)> {
+        let completed = self.completed.iter().map(|(name, it)| (name, it));
+        let mut all = Vec::from_iter(completed.chain(self.cut_off.iter()));
+        all.sort_by_key(|(_, it)| {
+            (
+                it.explored.cut.is_some(),
+                it.is_random(),
+                Reverse(it.states()),
+            )
+        });
+        all
     }
 
     fn add(&mut self, search: &Pending, searched: &FinishedSearch) {
@@ -267,7 +285,8 @@ impl<'a> Rounds<'a> {
                 // Not every protocol can have any number of nodes. And no clock ends a lease in a search.
                 let request = args.request(self.protocol)?;
                 let is_wider = (request.nodes, &request.budget)
-                    != (search.args.bounds.nodes.into(), &search.args.budget());
+                    != (search.args.bounds.nodes.into(), &search.args.budget())
+                    || args.bounds.breaks != search.args.bounds.breaks;
                 if is_wider
                     && config_of(steps, &request).is_ok_and(|config| !config.trusts_clocks())
                 {
@@ -364,6 +383,7 @@ impl Widening for Rounds<'_> {
             Some(_) if is_default => {}
             Some(Cut::States | Cut::RandomWalks) if args.max_states != self.args.max_states => {
                 let states = search.states.saturating_mul(GROWTH);
+                self.totals.cut_off.insert(name, searched);
                 return Ok(Some(Pending { states, ..search }));
             }
             Some(cut @ (Cut::Unanswered(_) | Cut::Misfit(_))) if search.wider.is_none() => {
@@ -376,7 +396,10 @@ impl Widening for Rounds<'_> {
         if is_default {
             self.outcome.main = Some(searched);
         } else if searched.explored.cut.is_none() {
+            self.totals.cut_off.remove(&name);
             self.totals.completed.push((name, searched));
+        } else {
+            self.totals.cut_off.insert(name, searched);
         }
         Ok(None)
     }

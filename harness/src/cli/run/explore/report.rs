@@ -12,6 +12,7 @@ use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::util::command;
 use tribunal_exploration::Cut;
 use tribunal_histories::Trace;
+use tribunal_report::claim::Claim;
 use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
@@ -125,7 +126,9 @@ impl<'a> Reporter<'a> {
 
     /// Writes a counterexample that proves no bug to `--output`. Returns the files that were written.
     pub(super) fn store_doubtful(&self, trace: &Trace) -> Result<Vec<Fact>, Failure> {
-        Ok(Violation::of_trace(trace, Vec::new())?.copy_to(self.output()))
+        let mut trace = trace.clone();
+        trace.end.verdict = Answer::Unknown.name().into();
+        Ok(Violation::of_trace(&trace, Vec::new())?.copy_to(self.output()))
     }
 
     fn output(&self) -> &Path {
@@ -159,7 +162,19 @@ impl<'a> Reporter<'a> {
     }
 
     /// Stores the report, and prints it or its JSON.
-    pub(super) fn finish(mut self, report: Report<'_>, json: &Value) -> Exit {
+    pub(super) fn finish(mut self, mut report: Report<'_>, json: &Value) -> Exit {
+        let mut json = json.clone();
+        if report.claim != Claim::default() {
+            // The claim of a shard holds only together with those of the others.
+            if self.args.long.shard.is_some() {
+                self.publisher.conclusion["shard_claim"] = serde_json::json!(report.claim);
+                report.claim.mark_incomplete();
+            } else {
+                self.publisher.conclusion["claim"] = serde_json::json!(report.claim);
+            }
+            json["claim"] = serde_json::json!(report.claim);
+        }
+
         self.publisher.json = Some(vec![json.to_string()]);
         let exit = unless_interrupted(report.status);
         self.publisher.finish(report, exit)

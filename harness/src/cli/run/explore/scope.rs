@@ -11,6 +11,7 @@ use tribunal_simulator::explore::{ExploreRequest, config_of, properties_of};
 /// The differences between a search and one of the default protocol, packet by packet, that tests every property.
 pub(super) struct Scope {
     settings: Map<String, Value>,
+    enabled: Vec<&'static PropertyInfo>,
     disabled: Vec<&'static PropertyInfo>,
     unexercised: Vec<&'static PropertyInfo>,
     grain: Atomicity,
@@ -38,6 +39,7 @@ impl Scope {
 
         Ok(Self {
             settings,
+            enabled,
             disabled,
             unexercised,
             grain: request.budget.grain,
@@ -45,19 +47,29 @@ impl Scope {
     }
 
     /// Lists the settings that differ from the defaults, as `--set` takes them.
-    pub(super) fn settings(&self) -> String {
+    pub(super) fn settings(&self) -> Vec<String> {
         let settings = self.settings.iter().map(|(name, value)| match value {
             Value::String(text) => format!("{name}={text}"),
             _ => format!("{name}={value}"),
         });
-        settings.collect::<Vec<_>>().join(", ")
+        settings.collect()
     }
 
-    pub(super) fn facts(&self) -> impl Iterator<Item = Fact> {
+    /// Lists what the search has left out. Other searches have exercised the properties in `elsewhere`.
+    pub(super) fn facts(&self, elsewhere: &[&str]) -> impl Iterator<Item = Fact> {
+        let disabled = match self.enabled.len() {
+            count if count >= self.disabled.len() => names(&self.disabled),
+            0 => "all properties of the protocol".to_owned(),
+            _ => format!("all but {}", names(&self.enabled)),
+        };
+        let unexercised = self.unexercised.iter();
+        let (aside, never): (Vec<&PropertyInfo>, Vec<_>) =
+            unexercised.partition(|info| elsewhere.contains(&info.id));
+
         let lines = [
-            ("settings", self.settings()),
-            ("disabled", names(&self.disabled)),
-            ("unexercised", names(&self.unexercised)),
+            ("disabled", disabled),
+            ("unexercised", names(&never)),
+            ("side checks", names(&aside)),
             (
                 "left out",
                 left_out(self.grain).unwrap_or_default().to_owned(),
@@ -86,14 +98,16 @@ pub(super) fn left_out(grain: Atomicity) -> Option<&'static str> {
     match grain {
         Atomicity::Packets => None,
         Atomicity::Answers => Some("delayed replies"),
-        Atomicity::Elections => Some("interleavings within an election"),
-        Atomicity::Exchanges => Some("interleavings within an exchange"),
-        Atomicity::Rounds => Some("interleavings within a round"),
+        Atomicity::Elections => Some("most interleavings within an election, and some losses"),
+        Atomicity::Exchanges => {
+            Some("most interleavings within an exchange, and some losses and delays")
+        }
+        Atomicity::Rounds => Some("most interleavings within a round, and some losses and delays"),
     }
 }
 
 /// Lists properties by name: `election-safety (RI1), log-matching (RI4)`.
-pub(super) fn names(properties: &[&PropertyInfo]) -> String {
+fn names(properties: &[&PropertyInfo]) -> String {
     let names = properties.iter().map(|info| labelled(info.name, info.id));
     names.collect::<Vec<_>>().join(", ")
 }

@@ -8,10 +8,14 @@ use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::conclude::{Decision, Doubt, decide};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_exploration::{Cut, SearchDetails, SearchOptions};
+use tribunal_engine::util::command::quoted;
+use tribunal_exploration::{Atomicity, Cut, SearchDetails, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
+use tribunal_protocols::world::SyncMode;
+use tribunal_report::claim::{Bound, Bounds, Claim};
 use tribunal_report::explain::labelled;
 use tribunal_report::progress::now;
+use tribunal_simulator::claim::{SearchSummary, Subject};
 use tribunal_simulator::explore::{
     Exploration, ExploreRequest, config_of, doubts, explore_protocol_with,
 };
@@ -22,7 +26,7 @@ use super::reached::unread_write;
 use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
-use crate::cli::{Failure, protocol_named};
+use crate::cli::{Failure, protocol_named, shown_name};
 
 /// The properties that a correct protocol violates if a lease may last for any time.
 const NEED_CLOCKS: [&str; 5] = ["RI17", "RI18", "MP5", "MP9", LINEARIZABILITY];
@@ -113,6 +117,57 @@ impl FinishedSearch {
         }
     }
 
+    pub(super) fn summary(&self) -> SearchSummary<'_> {
+        let subject = Subject::Protocol(self.protocol.name);
+        SearchSummary::of(subject, &self.request, &self.explored, &self.details)
+    }
+
+    /// Returns the bounds, with the disks and the settings.
+    pub(super) fn bounds(&self) -> Bounds {
+        let mut bounds = self.summary().bounds();
+        let mut add = |text: &str, flag: &str| bounds.rows.push(Bound::new(text, flag));
+
+        if let Some(breaks) = self.options.breaks {
+            let text = match (self.request.budget.grain, breaks) {
+                (Atomicity::Packets | Atomicity::Answers, _) => {
+                    "no effect in this grain".to_owned()
+                }
+                (_, 0) => "no such step breaks off".to_owned(),
+                _ => format!("up to {breaks} of these steps break off"),
+            };
+            add(&text, &format!("--breaks {breaks}"));
+        }
+        if self.request.sync == SyncMode::Explicit {
+            add("writes reach the disk later", "--sync explicit");
+        }
+        if self.options.unordered_disks {
+            add("unordered disks", "--unordered-disks");
+        }
+        for setting in self.scope.settings() {
+            add("a changed setting", &format!("--set {}", quoted(&setting)));
+        }
+        if let Some(depth) = self.request.limits.depth {
+            add(
+                &format!("depth up to {depth}"),
+                &format!("--max-depth {depth}"),
+            );
+        }
+        bounds
+    }
+
+    pub(super) fn claim(&self) -> Claim {
+        let mut bounds = self.bounds();
+        bounds.heading = format!("bounds of {}", shown_name(self.protocol.name));
+        Claim {
+            searches: vec![bounds],
+            ..self.summary().claim()
+        }
+    }
+
+    pub(super) fn is_random(&self) -> bool {
+        matches!(self.request.strategy, Strategy::RandomWalks { .. })
+    }
+
     pub(super) fn states(&self) -> usize {
         self.explored.progress.distinct
     }
@@ -149,6 +204,14 @@ impl FinishedSearch {
 }
 
 impl Args {
+    /// Returns the doubts for faults and timers that the user asked for, and that never occurred.
+    pub(crate) fn unused_bounds(&self, claim: &Claim) -> Vec<Doubt> {
+        if self.search.is_some() || self.all_searches || self.has_no_bounds() {
+            return Vec::new();
+        }
+        claim.unused_bounds()
+    }
+
     /// Returns the doubt if `--properties` names some that are not among these.
     pub(crate) fn unexercised(&self, tested: &[impl AsRef<str>]) -> Option<Doubt> {
         let is_missing = |info: &&&PropertyInfo| {

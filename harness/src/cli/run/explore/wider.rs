@@ -62,6 +62,11 @@ pub(super) fn neighbours(
             next.actors = Some(actors + 1)
         });
     }
+    if let Some(breaks) = bounds.breaks {
+        add("one more broken exchange", &|next| {
+            next.breaks = Some(breaks.saturating_add(1))
+        });
+    }
     add("one more crash", &|next| {
         next.crashes = next.crashes.saturating_add(1)
     });
