@@ -12,14 +12,15 @@ use tribunal_engine::investigate::regression::Standing;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::command::{of_trace, program};
-use tribunal_engine::util::quantity::{counted, grouped};
+use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
 use tribunal_report::summary::{events, reason};
-use tribunal_report::{Fact, Report, escape};
+use tribunal_report::{Report, escape};
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 
+use super::claims::Claims;
 use super::limits::{Limits, field};
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
@@ -68,6 +69,8 @@ pub(super) struct Merged {
     subtotals: SortedMap<usize, Vec<Subtotal>>,
     #[serde(skip)]
     limits: Limits,
+    #[serde(skip)]
+    claims: Claims,
     /// The runs that were different when they were repeated.
     #[serde(skip)]
     differing: SortedSet<Run>,
@@ -241,6 +244,9 @@ impl Merged {
                     .as_ref()
                     .and_then(|tested| args.unexercised(tested)),
             );
+            if let Some(claim) = self.claims.divided.get(&number) {
+                doubts.extend(args.unused_bounds(claim));
+            }
 
             let decision = decide(Answer::Valid, doubts, &args.accept_untested);
             self.unknown.extend(decision.doubts.iter().map(reason));
@@ -258,25 +264,6 @@ impl Merged {
                 self.unknown.insert(why.to_owned());
             }
         }
-    }
-
-    /// Says how many states each divided search has, and how many of them were visited by several shards.
-    fn repetition(&self) -> impl Iterator<Item = Fact> {
-        let searches = self.searches.values().filter(|_| self.failures.is_empty());
-        searches.map(|all| {
-            if all.is_disjoint {
-                return Fact::new("searched", counted(all.states, "distinct state"));
-            }
-
-            let distinct = all.distinct().max(1);
-            let text = format!(
-                "about {}; the shards visited {} in all, {:.1} times as many",
-                counted(distinct, "distinct state"),
-                grouped(all.states),
-                all.states as f64 / distinct as f64
-            );
-            Fact::new("searched", text)
-        })
     }
 
     fn add(&mut self, shard: usize, part: PartResult) {
@@ -306,6 +293,7 @@ impl Merged {
             self.add_standing(standing);
         }
 
+        self.claims.add(part.cell, &part.conclusion);
         if let Some(share) = &part.share {
             self.add_share(part.cell, share);
         }
@@ -440,6 +428,10 @@ impl Merged {
         let mut json = json!(self);
         json["answer"] = self.exit().answer().name().into();
         json["conclusion"] = self.conclusion();
+        let claim = self.claims.total(self.exit().answer());
+        if !claim.searches.is_empty() {
+            json["claim"] = json!(claim);
+        }
         if !self.searches.is_empty() {
             let counts =
                 |all: &ShardSummary| json!({"visited": all.states, "distinct": all.distinct()});
@@ -475,7 +467,7 @@ impl Merged {
         if let Some(coverage) = &evidence.events {
             report.facts.extend(events::facts(coverage));
         }
-        report.facts.extend(self.repetition());
+        self.claims.describe(&self.searches, &mut report);
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.add_fact("missing", &missing);

@@ -7,6 +7,7 @@
 //!
 //! The shards of a divided search run as workers where they can reach each other. They then need to run at the same time.
 
+mod claims;
 mod limits;
 mod merged;
 mod numbers;
