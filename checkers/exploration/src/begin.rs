@@ -3,10 +3,15 @@
 //! For example, a bug that needs an established leader is searched from `fire n1 election` on. The step is taken, then
 //! every packet arrives and every write reaches its disk, so that n1 leads. Only then does the search begin, with its
 //! whole budget left.
+//!
+//! Programs have three more steps. After `break 2`, the next step delivers two packets between nodes, and loses the rest.
+//! After `delay 2`, the rest stays in flight until `release`.
+
+use std::collections::VecDeque;
 
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_histories::NodeSet;
-use tribunal_protocols::cluster::{NoSuchStep, Observer, Setup};
+use tribunal_protocols::cluster::{NoSuchStep, Observer, Setup, SharedPacket};
 use tribunal_protocols::{Cluster, Step};
 
 use super::bounds::{Atomicity, Budget, Programs};
@@ -46,6 +51,24 @@ pub(super) struct InitialState {
     pub(super) checkers: CheckerState,
 }
 
+/// The point at which an exchange ends early.
+#[derive(Clone, Copy)]
+struct Interruption {
+    deliveries: usize,
+    /// True if the remaining packets are late, and not lost.
+    delays: bool,
+}
+
+impl Interruption {
+    fn parse(name: &str) -> Option<Self> {
+        let (verb, count) = name.split_once(' ')?;
+        matches!(verb, "break" | "delay").then_some(Self {
+            deliveries: count.parse().ok()?,
+            delays: verb == "delay",
+        })
+    }
+}
+
 impl InitialState {
     /// Starts a cluster and takes the first steps of the budget.
     ///
@@ -66,14 +89,29 @@ impl InitialState {
 
         // Nodes may have sent messages when they started.
         if !budget.begin.is_empty() {
-            initial.settle()?;
+            initial.settle(&[])?;
         }
 
-        for name in &budget.begin {
-            let step = initial.find(name, programs.is_some());
-            let step = step.map_err(|why| initial.error(&why))?;
-            initial.take(step)?;
-            initial.settle()?;
+        let mut delayed = Vec::new();
+        let mut names = budget.begin.iter();
+        while let Some(name) = names.next() {
+            let find = |name| {
+                let step = initial.find(name, programs.is_some());
+                step.map_err(|why| initial.error(&why))
+            };
+
+            if programs.is_some() && name == "release" {
+                initial.release(&mut delayed)?;
+            } else if let Some(interruption) = programs.and(Interruption::parse(name))
+                && let Some(name) = names.next()
+            {
+                let step = find(name)?;
+                delayed.extend(initial.take_partly(step, interruption, programs)?);
+            } else {
+                let step = find(name)?;
+                initial.take(step)?;
+            }
+            initial.settle(&delayed)?;
         }
 
         initial.show(setup, budget);
@@ -96,10 +134,63 @@ impl InitialState {
         }
     }
 
-    /// Delivers all packets and syncs all disks.
-    fn settle(&mut self) -> Result<(), QuestionError> {
-        let settles = |step: &Step| matches!(step, Step::Deliver(_) | Step::Sync { .. });
+    /// Takes a step, and the first deliveries that follow from it. Packets of clients and services always arrive.
+    /// Returns the delayed packets.
+    fn take_partly(
+        &mut self,
+        step: Step,
+        mut interruption: Interruption,
+        programs: Option<Programs>,
+    ) -> Result<Vec<SharedPacket>, QuestionError> {
+        let runner = ActionRunner::absorbing(self.cluster.protocol(), Atomicity::Exchanges)
+            .for_programs(programs);
+        let taken = self.cluster.take(&step, &mut ());
+        taken.map_err(|why| self.error(&format!("`{step}`: {why}")))?;
+        self.steps.push(step);
+
+        let mut delayed = Vec::new();
+        let mut queue = VecDeque::new();
         for _ in 0..STEPS_MAX {
+            queue.extend(self.cluster.take_sent());
+            let Some(packet) = queue.pop_front() else {
+                break;
+            };
+
+            let is_reliable = runner.is_reliable(&packet);
+            let is_due = is_reliable || interruption.deliveries > 0;
+            let delivery = Step::Deliver(packet.clone());
+            if is_due && self.cluster.take(&delivery, &mut ()).is_ok() {
+                interruption.deliveries -= usize::from(!is_reliable);
+                self.steps.push(delivery);
+            } else if interruption.delays {
+                delayed.push(packet);
+            } else {
+                self.cluster.lose(&packet);
+            }
+        }
+        Ok(delayed)
+    }
+
+    /// Delivers the delayed packets, except those whose link is cut.
+    fn release(&mut self, delayed: &mut Vec<SharedPacket>) -> Result<(), QuestionError> {
+        for packet in std::mem::take(delayed) {
+            let delivery = Step::Deliver(packet.clone());
+            if self.cluster.enabled().contains(&delivery) {
+                self.take(delivery)?;
+            } else {
+                delayed.push(packet);
+            }
+        }
+        Ok(())
+    }
+
+    /// Delivers all packets that are not delayed, and syncs all disks.
+    fn settle(&mut self, delayed: &[SharedPacket]) -> Result<(), QuestionError> {
+        for _ in 0..STEPS_MAX {
+            let settles = |step: &Step| match step {
+                Step::Deliver(packet) => !delayed.contains(packet),
+                _ => matches!(step, Step::Sync { .. }),
+            };
             match self.cluster.enabled().into_iter().find(settles) {
                 Some(step) => self.take(step)?,
                 None => return Ok(()),
