@@ -24,6 +24,16 @@ impl SearchSummary<'_> {
         Bounds { heading, rows }
     }
 
+    /// Returns the row of a limit on the exchanges that break off.
+    pub fn breaks(&self, breaks: u8) -> Bound {
+        let text = match (self.budget.grain, breaks) {
+            (Atomicity::Packets | Atomicity::Answers, _) => "no effect in this grain".to_owned(),
+            (_, 0) => "no such step breaks off".to_owned(),
+            _ => format!("up to {breaks} of these steps break off"),
+        };
+        Bound::new(text, self.flag("breaks", breaks))
+    }
+
     fn cluster(&self) -> Vec<Bound> {
         let nodes = counted(self.nodes as u64, "node");
         let mut rows = vec![Bound::new(nodes, self.flag("nodes", self.nodes))];

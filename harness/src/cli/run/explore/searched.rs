@@ -9,7 +9,7 @@ use tribunal_engine::conclude::{Decision, Doubt, decide};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::util::command::quoted;
-use tribunal_exploration::{Atomicity, Cut, SearchDetails, SearchOptions, Strategy};
+use tribunal_exploration::{Cut, SearchDetails, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
 use tribunal_report::claim::{Bound, Bounds, Claim};
@@ -125,18 +125,10 @@ impl FinishedSearch {
     /// Returns the bounds, with the disks and the settings.
     pub(super) fn bounds(&self) -> Bounds {
         let mut bounds = self.summary().bounds();
-        let mut add = |text: &str, flag: &str| bounds.rows.push(Bound::new(text, flag));
+        let breaks = self.options.breaks.map(|it| self.summary().breaks(it));
+        bounds.rows.extend(breaks);
 
-        if let Some(breaks) = self.options.breaks {
-            let text = match (self.request.budget.grain, breaks) {
-                (Atomicity::Packets | Atomicity::Answers, _) => {
-                    "no effect in this grain".to_owned()
-                }
-                (_, 0) => "no such step breaks off".to_owned(),
-                _ => format!("up to {breaks} of these steps break off"),
-            };
-            add(&text, &format!("--breaks {breaks}"));
-        }
+        let mut add = |text: &str, flag: &str| bounds.rows.push(Bound::new(text, flag));
         if self.request.sync == SyncMode::Explicit {
             add("writes reach the disk later", "--sync explicit");
         }
