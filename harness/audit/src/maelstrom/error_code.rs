@@ -1,7 +1,9 @@
 //! The error codes of Maelstrom's protocol, and which of them are certain to mean that nothing happened.
 
+pub(super) const TIMEOUT: i64 = 0;
 pub(super) const NODE_NOT_FOUND: i64 = 1;
 pub(super) const NOT_SUPPORTED: i64 = 10;
+pub(super) const CRASH: i64 = 13;
 pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
 pub(super) const PRECONDITION_FAILED: i64 = 22;
 
@@ -9,12 +11,12 @@ pub(super) const PRECONDITION_FAILED: i64 = 22;
 /// Otherwise it may have happened. The protocol's codes are below 1000, and programs may define their own from there
 /// on.
 const CODES: &[(i64, &str, bool)] = &[
-    (0, "timeout", false),
+    (TIMEOUT, "timeout", false),
     (NODE_NOT_FOUND, "node-not-found", true),
     (NOT_SUPPORTED, "not-supported", true),
     (11, "temporarily-unavailable", true),
     (12, "malformed-request", true),
-    (13, "crash", false),
+    (CRASH, "crash", false),
     (14, "abort", true),
     (KEY_DOES_NOT_EXIST, "key-does-not-exist", true),
     (21, "key-already-exists", true),

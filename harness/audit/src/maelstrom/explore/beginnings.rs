@@ -1,11 +1,10 @@
-//! Steps that come before a search, as `--begin` takes them: the first election, or a random run with partitions.
+//! Steps that come before a search, as `--begin` takes them, such as the first election.
 
 use std::iter::repeat_n;
 
 use tribunal_engine::plan::generator::Call;
-use tribunal_exploration::Reached;
+use tribunal_exploration::{Budget, Reached};
 use tribunal_histories::NodeId;
-use tribunal_protocols::draw::{Domain, Draw};
 
 use super::super::members::{Members, Node};
 use super::super::solo::{History, Input};
@@ -15,9 +14,6 @@ use super::operations::Operations;
 /// The most timeouts that are tried before a first write, and after it.
 const ELECTION_TIMEOUTS_MAX: usize = 3;
 const OPERATION_TIMEOUTS_MAX: usize = 2;
-
-/// A random run has this many phases, each with one partition and one active node.
-const PHASES: usize = 6;
 
 /// The timeouts that a program needs to complete its first write, if no message is lost.
 #[derive(Clone, Copy, Debug)]
@@ -68,9 +64,13 @@ impl Opening {
 
     /// Returns the steps up to the end of a first write.
     fn with_write(&self, write: &str) -> Vec<String> {
-        let mut steps = self.election();
-        steps.push(format!("invoke {} {write}", self.node));
-        steps.extend(fire(self.node, self.operation_timeouts));
+        [self.election(), self.invoke(self.node, write)].concat()
+    }
+
+    /// Returns the steps of an operation at a leader.
+    pub(super) fn invoke(&self, node: Node, operation: &str) -> Vec<String> {
+        let mut steps = vec![format!("invoke {node} {operation}")];
+        steps.extend(fire(node, self.operation_timeouts));
         steps
     }
 
@@ -125,77 +125,40 @@ impl Opening {
             ..opening
         }))
     }
-
-    /// Draws a run with operations, partitions and changes of leader. It ends without a partition.
-    pub(super) fn random_run(
-        &self,
-        members: Members,
-        templates: &[&str],
-        seed: u64,
-        number: u64,
-    ) -> Vec<String> {
-        let mut draw = Draw::keyed(seed, Domain::Choice, number, 0);
-        let nodes = Vec::from_iter(members.all());
-        let mut steps = self.election();
-        let mut active = self.node;
-        let mut value = 0;
-
-        for phase in 0..PHASES {
-            let isolated = nodes.get(draw.index(nodes.len() + 1));
-            steps.extend(isolated.map(|node| format!("isolate {node}")));
-            // A candidate that has missed a term needs two attempts.
-            if phase > 0 {
-                active = *draw.pick(&nodes);
-                steps.extend(fire(active, self.election_timeouts.max(1) * draw.index(3)));
-            }
-
-            for _ in 0..=draw.index(3) {
-                let template = if value == 0 {
-                    &templates[0]
-                } else {
-                    draw.pick(templates)
-                };
-                let to = if draw.index(4) == 0 {
-                    *draw.pick(&nodes)
-                } else {
-                    active
-                };
-                let old = value.max(1) - draw.index(2);
-                value += usize::from(template.contains("NEW"));
-
-                steps.push(format!(
-                    "invoke {to} {}",
-                    Operations::filled(template, old, value)
-                ));
-                if draw.index(4) > 0 {
-                    steps.extend(fire(active, self.operation_timeouts));
-                }
-            }
-            steps.extend(isolated.map(|_| "heal".to_owned()));
-        }
-        steps
-    }
 }
 
-fn fire(node: Node, times: usize) -> impl Iterator<Item = String> {
+pub(super) fn fire(node: Node, times: usize) -> impl Iterator<Item = String> {
     repeat_n(format!("fire {node}"), times)
 }
 
-/// Returns steps in the terms of the search. Each operation adds a client to `calls`.
+/// Returns the first steps of a budget in the terms of the search. Each operation adds a client to `calls`.
 pub(super) fn translate(
-    steps: &[String],
+    budget: &Budget,
     members: Members,
     operations: &Operations,
     calls: &mut Vec<Vec<Call>>,
 ) -> Result<Vec<String>, String> {
     let mut translated = Vec::new();
-    for step in steps {
+    for (index, step) in budget.begin.iter().enumerate() {
         let words = Vec::from_iter(step.trim().splitn(3, ' '));
         match (
             &words[..],
             words.get(1).and_then(|name| members.named(name)),
         ) {
-            (["heal"], _) => translated.push("heal".to_owned()),
+            (["heal" | "release"], _) => translated.push(words.join(" ")),
+            (["delay", _], _) if budget.in_order => {
+                return Err(format!(
+                    "`{step}` reorders packets, which --delivery forbids"
+                ));
+            }
+            (["break" | "delay", count], _) if count.parse::<usize>().is_ok() => {
+                let next = budget.begin.get(index + 1);
+                let verb = next.and_then(|it| it.split_whitespace().next());
+                if !matches!(verb, Some("fire" | "invoke")) {
+                    return Err(format!("`{step}` must be followed by `fire` or `invoke`"));
+                }
+                translated.push(words.join(" "));
+            }
             (["fire", _], Some(node)) => translated.push(format!("fire {}", node.id)),
             (["isolate", _], Some(node)) => {
                 let all = Vec::from_iter(members.all().map(|it| it.id.to_string())).join(" ");
@@ -210,7 +173,7 @@ pub(super) fn translate(
             }
             _ => {
                 return Err(format!(
-                    "`{step}` is not a step for --begin; expected `fire n0`, `invoke n0 OPERATION`, `isolate n0` or `heal`"
+                    "`{step}` is not a step for --begin; expected `fire n0`, `invoke n0 OPERATION`, `isolate n0`, `heal`, `break 2`, `delay 2` or `release`"
                 ));
             }
         }

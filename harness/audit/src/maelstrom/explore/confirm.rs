@@ -10,15 +10,17 @@ use tribunal_protocols::cluster::{Address, Body, Packet};
 
 use super::super::exact::canonical;
 use super::super::judge::judge;
+use super::super::members::Node;
 use super::super::message::{Endpoint, Message};
 use super::super::script::recorded;
 use super::super::setup::WorldSetup;
 use super::super::solo::Wire;
 use super::super::step::Step;
 use super::super::world::MaelstromWorld;
-use super::node::{Response, request_wire};
+use super::effects::Effects;
+use super::node::{Response, Timer, request_wire};
 use super::operations::Request;
-use super::table::Table;
+use super::table::{SKIPPED_MAX, Table};
 
 struct Translation {
     world: MaelstromWorld,
@@ -115,7 +117,7 @@ impl Translation {
             } if Programs::is_wait(timer) => {
                 self.take(&Step::Wait(members.node(*node), *choice as usize))
             }
-            SearchStep::Fire { node, .. } => self.take(&Step::Timeout(members.node(*node))),
+            SearchStep::Fire { node, timer, .. } => self.fire(members.node(*node), timer.get()?),
             SearchStep::Crash { node, .. } => self.take(&Step::Kill(members.node(*node))),
             SearchStep::Restart { node } => self.take(&Step::Start(members.node(*node))),
             SearchStep::Remark(_) => {
@@ -127,6 +129,26 @@ impl Translation {
             // A partition only restricts the deliveries.
             _ => Some(()),
         }
+    }
+
+    /// Takes a timeout, or all timeouts up to a distant timer.
+    fn fire(&mut self, node: Node, timer: &Timer) -> Option<()> {
+        if !timer.is_distant {
+            return self.take(&Step::Timeout(node));
+        }
+
+        for _ in 0..=SKIPPED_MAX {
+            self.take(&Step::Timeout(node))?;
+            let output = self.world.last_output(node).ok()?;
+            let effects = Effects::of(&output, self.world.members()).ok()?;
+            if effects
+                .timer_names(output.elapsed)
+                .contains(&timer.to_string())
+            {
+                return Some(());
+            }
+        }
+        None
     }
 
     fn wire_of(&self, packet: &Packet) -> Option<Wire> {

@@ -1,5 +1,7 @@
 //! The part of a node's output that other nodes and the properties see.
 
+use std::time::Duration;
+
 use tribunal_exploration::Programs;
 use tribunal_histories::Role;
 use tribunal_histories::protocol_events::{
@@ -75,21 +77,25 @@ impl Effects {
                     .eq(other.sent.iter().map(normal)))
     }
 
-    /// Names the timer that had these effects, after the type of its first message.
-    pub(super) fn timer_name(&self, output: &Output) -> String {
-        let Some(first) = self.sent.first() else {
-            let is_silent = output.elapsed >= HORIZON && self.events.is_empty();
-            return if is_silent { SILENT } else { INTERNAL }.to_owned();
-        };
-
-        let mut name = BodyHeader::of(&first.body).kind;
-        name.retain(|it| it.is_ascii_graphic() && !",=".contains(it));
-        name.truncate(NAME_MAX);
-        match name.as_str() {
-            "" => INTERNAL.to_owned(),
-            Programs::WAIT => format!("{name}-message"),
-            _ => name,
+    /// Names the timers that had these effects after this time, by the types of their messages. Several may expire
+    /// together, and the first one names the timeout.
+    pub(super) fn timer_names(&self, elapsed: Duration) -> Vec<String> {
+        if self.sent.is_empty() {
+            let is_silent = elapsed >= HORIZON && self.events.is_empty();
+            return vec![if is_silent { SILENT } else { INTERNAL }.to_owned()];
         }
+
+        let name_of = |wire: &Wire| {
+            let mut name = BodyHeader::of(&wire.body).kind;
+            name.retain(|it| it.is_ascii_graphic() && !",=".contains(it));
+            name.truncate(NAME_MAX);
+            match name.as_str() {
+                "" => INTERNAL.to_owned(),
+                Programs::WAIT => format!("{name}-message"),
+                _ => name,
+            }
+        };
+        self.sent.iter().map(name_of).collect()
     }
 
     /// Returns the highest term, ballot or epoch in the events.

@@ -109,7 +109,8 @@ impl Executions {
                 folder: output.folder,
                 is_ready: output.is_ready,
                 elapsed: output.elapsed,
-                timer: (inputs[at] == Input::Timeout).then(|| effects.timer_name(&output)),
+                timer: (inputs[at] == Input::Timeout)
+                    .then(|| effects.timer_names(output.elapsed).remove(0)),
                 waits: output.waits.len(),
                 is_asleep: output.waits.is_empty() && output.longest_sleep > HORIZON / 2,
                 effects: Arc::new(effects),

@@ -8,9 +8,11 @@
 //! | `executions`, `effects`, `halt` | what the program did after each history, and why it may not be searchable |
 //! | `table` | the transitions of single nodes, with merged states |
 //! | `node`, `relays`, `operations` | the table as a protocol, and its clients |
-//! | `beginnings` | the steps before a search |
+//! | `beginnings`, `random_runs` | the steps before a search |
+//! | `availability` | whether each node answers clients |
 //! | `confirm`, `timing` | from a path of the search to a trace of the program, and whether that proves a bug |
 
+mod availability;
 mod beginnings;
 mod confirm;
 mod effects;
@@ -18,6 +20,7 @@ mod executions;
 mod halt;
 mod node;
 mod operations;
+mod random_runs;
 mod relays;
 mod table;
 mod timing;
@@ -37,13 +40,16 @@ use tribunal_report::exit::Failure;
 use tribunal_report::progress::now;
 use tribunal_simulator::explore::{ExploreRequest, gap};
 
+use self::availability::Probe;
+pub use self::availability::Unavailable;
 pub use self::beginnings::Opening;
 pub use self::effects::SILENT;
 use self::executions::Executions;
 pub use self::halt::{Cause, Halt};
-use self::node::{Config, FOLLOWS_PROTOCOL, Member, Shared};
+use self::node::{Config, FOLLOWS_PROTOCOL, Member, Shared, Successes};
 pub use self::operations::Operations;
 use self::operations::call_of;
+use self::random_runs::RandomRuns;
 pub use self::table::{Merge, Statistics};
 use self::table::{Rules, Table};
 use super::setup::WorldSetup;
@@ -73,6 +79,7 @@ pub struct Explorer {
     pool: Arc<Pool>,
     executions: Arc<Executions>,
     table: Arc<Table>,
+    successes: Arc<Successes>,
     uses_services: bool,
     opening: Option<Opening>,
     /// The first counterexample that proves no bug, and the number of those that were shrunk.
@@ -91,6 +98,10 @@ pub struct Searched {
     pub has_excused: bool,
     /// True if it has dropped a message to end a forwarding loop.
     pub has_cut_loop: bool,
+    /// True if it has lost the messages of frequent timers to reach a rare one.
+    pub has_skipped_timers: bool,
+    /// True if a restarted node has taken part.
+    pub has_rejoined: bool,
     /// The kinds of merges on which it relies.
     pub merged_by: BTreeSet<Merge>,
 }
@@ -112,7 +123,7 @@ impl Explorer {
         interrupted: fn() -> bool,
     ) -> Result<Self, Failure> {
         let mut named = request.budget.timeouts.named.iter();
-        let rules = Rules {
+        let mut rules = Rules {
             has_crashes: request.budget.crashes > 0,
             names_timers: named.any(|(name, _)| name != Programs::WAIT)
                 || Operations::of(setup.codec.name).final_read.is_some(),
@@ -137,11 +148,30 @@ impl Explorer {
         };
         let executions = Arc::new(Executions::new(Box::new(execute), members));
 
+        // A check of convergence fires every timer anyway.
+        let has_final_read = Operations::of(setup.codec.name).final_read.is_some();
+        let timeouts = &request.budget.timeouts;
+        if !has_final_read && (timeouts.others != Some(0) || rules.names_timers) {
+            for node in members
+                .all()
+                .take(request.budget.actors.unwrap_or(members.count))
+            {
+                let mut timers = executions.distant_timers(node);
+                timers.retain(|name, _| {
+                    name != SILENT
+                        && (timeouts.others != Some(0)
+                            || named_timers(timeouts).any(|it| it == name))
+                });
+                rules.distant.insert(node, timers);
+            }
+        }
+
         Ok(Self {
             table: Table::new(&executions, rules),
             setup,
             pool,
             executions,
+            successes: Arc::default(),
             uses_services: false,
             opening: None,
             doubtful: None,
@@ -200,6 +230,35 @@ impl Explorer {
         self.opening
     }
 
+    /// Returns whether an operation of this kind has succeeded on its key, in any search or run.
+    pub fn has_succeeded(&self, operation: &str) -> bool {
+        call_of(operation).is_some_and(|call| self.successes.contains(&call))
+    }
+
+    /// Sends operations to a node of a healthy cluster, and again after a restart if it `restarts`.
+    pub fn probe(
+        &self,
+        node: NodeId,
+        operations: &[String],
+        restarts: bool,
+    ) -> Result<Option<Unavailable>, Failure> {
+        let rules = Rules {
+            has_crashes: restarts,
+            ..self.table.rules_of_runs()
+        };
+        let budget = Budget {
+            operations: operations.iter().map(|it| vec![it.clone()]).collect(),
+            ..Budget::default()
+        };
+        let table = Table::new(&self.executions, rules);
+        let (_, mut shared) = self.translate(&table, &budget).map_err(Failure::usage)?;
+        shared.repeats_calls = true;
+
+        let requests = Vec::from_iter(operations.iter().flat_map(|it| it.parse()));
+        let node = self.setup.config.members().node(node);
+        Ok(Probe::start(&Arc::new(shared), &requests).check(node, restarts))
+    }
+
     /// Makes a random run, and perhaps searches around its end. Returns the bounds that repeat it.
     pub fn sample(
         &mut self,
@@ -209,15 +268,18 @@ impl Explorer {
         watch: &mut Watch<'_>,
     ) -> anyhow::Result<(Budget, Searched)> {
         let members = self.setup.config.members();
-        let templates = Operations::of(self.setup.codec.name).templates;
-        let opening = self
-            .opening
-            .unwrap_or_else(|| Opening::candidates(members)[0]);
+        let runs = RandomRuns {
+            opening: self
+                .opening
+                .unwrap_or_else(|| Opening::candidates(members)[0]),
+            nodes: members.all().collect(),
+            operations: Operations::of(self.setup.codec.name),
+            seed: self.setup.seed,
+            may_reorder: !request.budget.in_order,
+        };
+        let templates = runs.operations.templates;
 
-        let mut run = single_run(
-            request,
-            opening.random_run(members, templates, self.setup.seed, number),
-        );
+        let mut run = single_run(request, runs.steps(number));
         if searches_around {
             run.budget.operations = vec![Vec::from_iter(templates.last().map(ToString::to_string))];
             run.budget.timeouts = Timeouts::of(1);
@@ -248,6 +310,13 @@ impl Explorer {
             let table = Arc::clone(&self.table);
             table.set_grain(request.budget.grain);
             let searched = self.visit_states(&table, request, &options, watch);
+            if let Ok(Searched { found, .. }) = &searched
+                && found.cut.is_none()
+                && found.counterexample.is_none()
+                && table.next_rules().is_none()
+            {
+                named_timers(&request.budget.timeouts).for_each(|name| table.look_for_timer(name));
+            }
             if table.next_rules().is_some() {
                 continue;
             }
@@ -321,6 +390,8 @@ impl Explorer {
             counterexample: None,
             has_excused: !options.excused.is_empty(),
             has_cut_loop: shared.has_cut_loop.load(Ordering::Relaxed),
+            has_skipped_timers: shared.has_skipped_timers.load(Ordering::Relaxed),
+            has_rejoined: shared.has_rejoined.load(Ordering::Relaxed),
             merged_by: table.statistics(0).merged_by,
         })
     }
@@ -348,7 +419,7 @@ impl Explorer {
         let mut calls: Vec<Vec<_>> = calls.collect::<Result<_, _>>()?;
 
         let budget = Budget {
-            begin: beginnings::translate(&budget.begin, members, &operations, &mut calls)?,
+            begin: beginnings::translate(budget, members, &operations, &mut calls)?,
             actors: Some(budget.actors.unwrap_or(members.count).min(members.count)),
             finally: operations.final_read.map(str::to_owned),
             ..budget.clone()
@@ -361,6 +432,10 @@ impl Explorer {
             uses_services: self.uses_services.into(),
             may_wait: waits_of(&budget.timeouts) != Some(0),
             has_cut_loop: false.into(),
+            repeats_calls: false,
+            successes: Arc::clone(&self.successes),
+            has_rejoined: false.into(),
+            has_skipped_timers: false.into(),
         };
         Ok((budget, shared))
     }
@@ -456,6 +531,14 @@ pub fn waits_of(timeouts: &Timeouts) -> Option<u8> {
         .iter()
         .find(|(name, _)| name == Programs::WAIT);
     named.map_or(Some(0), |(_, count)| *count)
+}
+
+/// Returns the timers that these timeouts allow by name.
+pub fn named_timers(timeouts: &Timeouts) -> impl Iterator<Item = &str> {
+    let named = timeouts.named.iter();
+    named
+        .filter(|(name, count)| *count != Some(0) && name != Programs::WAIT)
+        .map(|(name, _)| name.as_str())
 }
 
 /// Returns a search that only takes these steps.

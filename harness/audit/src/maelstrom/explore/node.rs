@@ -1,9 +1,9 @@
 //! Makes a protocol of a [`Table`], so that the usual search can run it. One more node hosts Maelstrom's services.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +17,8 @@ use tribunal_protocols::contract::{
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::{Bugs, Staged};
 
+use super::super::error_code::{CRASH, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TIMEOUT};
+use super::super::exact::exact;
 use super::super::message::{BodyHeader, Endpoint};
 use super::super::script::SUBJECT;
 use super::super::service::Services;
@@ -36,12 +38,37 @@ pub(super) struct Shared {
     /// The calls of each client. Further clients make the final read.
     pub(super) calls: Vec<Vec<Call>>,
     pub(super) final_read: Option<Call>,
+    /// True if further clients repeat those calls instead.
+    pub(super) repeats_calls: bool,
+    pub(super) successes: Arc<Successes>,
+    /// Set once a restarted node has reacted to a message with more than an error.
+    pub(super) has_rejoined: AtomicBool,
+    /// Set once a distant timer has fired.
+    pub(super) has_skipped_timers: AtomicBool,
     /// Set once a node has asked a service.
     pub(super) uses_services: AtomicBool,
     /// True if the budget has waits.
     pub(super) may_wait: bool,
     /// Set once a message was dropped to end a forwarding loop.
     pub(super) has_cut_loop: AtomicBool,
+}
+
+/// The functions and keys of the operations that have succeeded in any search or run.
+#[derive(Default)]
+pub(super) struct Successes(Mutex<BTreeSet<(&'static str, Value)>>);
+
+impl Successes {
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<(&'static str, Value)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn insert(&self, call: &Call) {
+        self.lock().insert((call.function, call.key.clone()));
+    }
+
+    pub(super) fn contains(&self, call: &Call) -> bool {
+        self.lock().contains(&(call.function, call.key.clone()))
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -101,21 +128,33 @@ impl Configuration for Config {
     }
 }
 
-/// The name of a timer, padded with spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(super) struct Timer([u8; NAME_MAX]);
+pub(super) struct Timer {
+    /// True if other timers expire before it. Such timers sort last, so a node's first timer is its next one.
+    pub(super) is_distant: bool,
+    /// Padded with spaces.
+    name: [u8; NAME_MAX],
+}
 
 impl Timer {
     fn named(name: &str) -> Self {
-        Self(std::array::from_fn(|index| {
-            *name.as_bytes().get(index).unwrap_or(&b' ')
-        }))
+        Self {
+            is_distant: false,
+            name: std::array::from_fn(|index| *name.as_bytes().get(index).unwrap_or(&b' ')),
+        }
+    }
+
+    fn distant(name: &str) -> Self {
+        Self {
+            is_distant: true,
+            ..Self::named(name)
+        }
     }
 }
 
 impl fmt::Display for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(String::from_utf8_lossy(&self.0).trim_end())
+        f.write_str(String::from_utf8_lossy(&self.name).trim_end())
     }
 }
 
@@ -124,6 +163,33 @@ pub(super) struct Response {
     pub(super) wire: Wire,
     /// `None` if the outcome is unknown. The operation then never completes.
     result: Option<Result<Value, Value>>,
+}
+
+/// A node's treatment of a request, from the worst to the best.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    /// There is no reply, or one that reports a timeout or a crash.
+    #[default]
+    Silent,
+    Refused,
+    /// The operation succeeded, or failed because of the data that it found.
+    Served,
+}
+
+impl Response {
+    pub(super) fn outcome(&self) -> Outcome {
+        if matches!(self.result, Some(Ok(_))) {
+            return Outcome::Served;
+        }
+        match exact(&self.wire.body)
+            .ok()
+            .and_then(|it| it["code"].as_i64())
+        {
+            Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED) => Outcome::Served,
+            None | Some(TIMEOUT | CRASH) => Outcome::Silent,
+            Some(_) => Outcome::Refused,
+        }
+    }
 }
 
 impl fmt::Display for Response {
@@ -155,6 +221,8 @@ pub(super) enum Member {
 pub(super) struct Program {
     state: StateId,
     timer: Option<(Timer, Duration)>,
+    distant: Vec<Timer>,
+    has_restarted: bool,
     may_wait: bool,
     term: u64,
     is_ready: bool,
@@ -170,9 +238,15 @@ impl Program {
         if let Some((timer, _)) = self.timer {
             cx.cancel_timer(timer);
         }
+        for timer in &self.distant {
+            cx.cancel_timer(*timer);
+        }
 
         self.follow_table(input, cx);
 
+        for timer in &self.distant {
+            cx.set_timer(*timer, TimerRange::exactly(0));
+        }
         if let Some((timer, after)) = self.timer {
             cx.set_timer(timer, TimerRange::exactly(after.as_micros() as u64));
         }
@@ -199,8 +273,18 @@ impl Program {
         self.is_ready = next.is_ready;
         self.violates_protocol = effects.is_violation;
         self.timer = next.timer.map(|(name, after)| (Timer::named(&name), after));
+        self.distant = next.distant.keys().map(|it| Timer::distant(it)).collect();
         self.may_wait =
             shared.may_wait && self.timer.is_some() && !matches!(input, Input::Approach(_));
+
+        let is_useful =
+            |wire: &Wire| !matches!(&*BodyHeader::of(&wire.body).kind, "error" | "init_ok");
+        if self.has_restarted
+            && matches!(input, Input::Deliver(_))
+            && effects.sent.iter().any(is_useful)
+        {
+            shared.has_rejoined.store(true, Ordering::Relaxed);
+        }
 
         if let Some((killed, _)) = shared.table.step(next.id, &Input::Kill)
             && cx.durable().0 != Some(killed.id)
@@ -243,6 +327,9 @@ fn send(wire: Wire, cx: &mut Context<'_, Member>) -> bool {
                     Ok((Kind::Fail, error)) => Some(Err(error)),
                     _ => None,
                 };
+                if matches!(result, Some(Ok(_))) {
+                    shared.successes.insert(call);
+                }
                 cx.reply(client, sequence, Response { wire, result });
                 return meaning.is_ok();
             }
@@ -255,6 +342,7 @@ impl Shared {
     fn call(&self, client: u32, sequence: u32) -> Option<&Call> {
         match self.calls.get(client as usize) {
             Some(calls) => calls.get(sequence.checked_sub(1)? as usize),
+            None if self.repeats_calls => self.calls[client as usize % self.calls.len()].first(),
             None => self.final_read.as_ref(),
         }
     }
@@ -317,6 +405,7 @@ impl Node for Member {
 
         let mut program = Program {
             state: cx.durable().0.unwrap_or(cx.me().index()),
+            has_restarted: cx.durable().0.is_some(),
             ..Program::default()
         };
         program.take(&Input::Start, cx);
@@ -341,6 +430,13 @@ impl Node for Member {
             contract::Input::Timer { timer, choice } => {
                 if timer == Timer::named(Programs::WAIT) {
                     timeout = Input::Approach(choice as usize);
+                }
+                if timer.is_distant
+                    && let Self::Program(program) = self
+                {
+                    let shared = cx.config().shared();
+                    shared.has_skipped_timers.store(true, Ordering::Relaxed);
+                    program.state = shared.table.skip_to(program.state, &timer.to_string());
                 }
                 (None, Some(choice))
             }

@@ -11,7 +11,17 @@ use tribunal_protocols::state_machine::{Action, Command};
 
 use super::super::codec::function;
 
-/// What the clients of a workload do in a search.
+const REGISTER_TEMPLATES: &[&str] = &["write x NEW", "cas x OLD NEW", "read x"];
+const REGISTER_TOUR: &[&str] = &[
+    "write x 1",
+    "write y 2",
+    "read x",
+    "read y",
+    "cas x 1 3",
+    "read x",
+];
+
+/// The operations of a workload's clients in a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Operations {
     /// The default clients of larger and larger searches. Together they have every kind of operation.
@@ -51,16 +61,20 @@ impl Operations {
             "txn-list-append" => &[
                 &["txn append 1 1; txn r 1"],
                 &["txn r 1, append 1 1", "txn r 1, append 1 2"],
+                &["txn append 1 1", "txn r 1; txn r 1"],
                 &["txn r 2, append 1 1; txn r 1, r 2", "txn r 1, append 2 2"],
             ],
             "txn-rw-register" => &[
                 &["txn w 1 1; txn r 1"],
                 &["txn r 1, w 1 1", "txn r 1, w 1 2"],
+                &["txn w 1 1", "txn r 1; txn r 1"],
                 &["txn r 2, w 1 1; txn r 1, r 2", "txn r 1, w 2 2"],
             ],
             _ => &[
                 &["write x 1; read x"],
+                &["write x 1", "read x; read x"],
                 &["write x 1; read x", "write x 2"],
+                &["write x 1; write y 2; read x; read y"],
                 &["write x 1; cas x 1 2; read x", "cas x 1 3"],
             ],
         };
@@ -70,7 +84,7 @@ impl Operations {
             _ => None,
         };
         let templates: &[&str] = match workload {
-            "lin-kv" => &["write x NEW", "cas x OLD NEW", "read x"],
+            "lin-kv" => REGISTER_TEMPLATES,
             "txn-list-append" => &[
                 "txn r 1, append 1 NEW",
                 "txn r 1, append 2 NEW",
@@ -84,6 +98,15 @@ impl Operations {
             defaults,
             final_read,
         }
+    }
+
+    /// Returns operations of every kind and on every key, for a single client.
+    pub fn tour(&self) -> Vec<&'static str> {
+        if self.templates == REGISTER_TEMPLATES {
+            return REGISTER_TOUR.to_vec();
+        }
+        let largest = self.defaults[self.defaults.len() - 1];
+        largest.iter().flat_map(|it| it.split("; ")).collect()
     }
 
     pub(super) fn filled(template: &str, old: usize, new: usize) -> String {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::super::super::members::Node;
 use super::super::super::solo::{History, Input};
 use super::super::effects::Effects;
 
@@ -34,6 +35,8 @@ pub(in super::super) struct Rules {
     pub(in super::super) has_crashes: bool,
     /// True if timers need their names and durations before they fire.
     pub(in super::super) names_timers: bool,
+    /// The [distant](super::distant) timers to look for in each state of a node, and behind how many timeouts.
+    pub(in super::super) distant: BTreeMap<Node, BTreeMap<String, usize>>,
     /// False for single runs, whose histories are not worth merging.
     pub(in super::super) merges: bool,
     /// The guesses that the user allows: that an input changed nothing, and that a `msg_id` does not matter.
@@ -67,6 +70,8 @@ pub(in super::super) struct Summary {
     pub(in super::super) id: StateId,
     /// The name and the duration of its next timer. The name is empty if that was not looked up.
     pub(in super::super) timer: Option<(String, Duration)>,
+    /// Its [distant](super::distant) timers, each with the number of timeouts before it.
+    pub(in super::super) distant: BTreeMap<String, usize>,
     pub(in super::super) is_ready: bool,
     /// The highest term, ballot or epoch in its events.
     pub(in super::super) term: u64,

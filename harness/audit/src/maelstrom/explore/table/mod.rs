@@ -7,6 +7,7 @@
 //! a [sample](check) of them is checked. A kind of guess that fails once is never made again.
 
 mod check;
+mod distant;
 mod graph;
 mod guesses;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use super::super::solo::{History, Input};
 use super::effects::{Effects, SILENT};
 use super::executions::{Executed, Executions};
 use super::halt::{Cause, compare};
+pub(super) use distant::SKIPPED_MAX;
 pub use graph::Merge;
 use graph::{Edge, Graph, State, Summary};
 pub(super) use graph::{Rules, StateId};
@@ -243,6 +245,7 @@ impl Table {
             && executed.timer.as_deref() == Some(SILENT)
             && ["", SILENT].contains(&timer.0.as_str());
         state.summary.timer = (!is_needless).then_some(timer);
+        state.summary.distant = self.distant_after(&state.history);
         Some(())
     }
 

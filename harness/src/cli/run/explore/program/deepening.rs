@@ -3,12 +3,12 @@
 //! They take turns, which double in length with each round. A search that is cut short loses little, because its
 //! executions are kept.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-use tribunal_audit::maelstrom::explore::{Explorer, Operations, Searched, Watch, waits_of};
+use tribunal_audit::maelstrom::explore::{Explorer, Operations, Watch};
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Budget, Cut, Progress, Reached, SearchOptions};
+use tribunal_exploration::{Cut, Progress, SearchOptions};
 use tribunal_report::progress::now;
 use tribunal_simulator::explore::ExploreRequest;
 
@@ -16,7 +16,8 @@ use super::super::flags::Args;
 use super::super::reached::unread_write;
 use super::super::watch::Watcher;
 use super::super::widening::Widening;
-use super::series::{OpenBounds, Series};
+use super::results::{Attempt, Results, Sample, Unanswered};
+use super::series::{OpenBounds, Series, has_timers};
 use crate::cli::{Resolved, interrupted};
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
@@ -45,61 +46,6 @@ const RESTRICTING_FLAGS: [&str; 10] = [
     "silent-start",
 ];
 
-/// A search, and the bounds that it had.
-pub(super) struct Attempt {
-    pub(super) budget: Budget,
-    pub(super) searched: Searched,
-    /// True if it begins with a random run.
-    pub(super) is_sample: bool,
-}
-
-impl Attempt {
-    pub(super) fn is_complete(&self) -> bool {
-        let searched = &self.searched;
-        searched.found.cut.is_none() && searched.counterexample.is_none() && !searched.has_excused
-    }
-
-    /// Returns whether no bound is greater than in another search.
-    fn is_within(&self, other: &Self) -> bool {
-        let (inner, outer) = (&self.budget, &other.budget);
-        inner.begin == outer.begin
-            && inner.operations.concat().len() <= outer.operations.concat().len()
-            && inner.timeouts.others <= outer.timeouts.others
-            && waits_of(&inner.timeouts) <= waits_of(&outer.timeouts)
-            && inner.actors.unwrap_or(usize::MAX) <= outer.actors.unwrap_or(usize::MAX)
-    }
-}
-
-/// The random runs so far.
-#[derive(Default, Serialize)]
-pub(super) struct Sample {
-    pub(super) runs: u64,
-    pub(super) deep_states: u64,
-    pub(super) states: u64,
-    pub(super) reached: Reached,
-}
-
-/// The result of all searches.
-pub(super) struct Results {
-    /// The searches on which the verdict rests.
-    pub(super) searches: Vec<Attempt>,
-    pub(super) sample: Sample,
-    /// True if the bounds were chosen to reach a second leader.
-    pub(super) expects_failover: bool,
-    pub(super) elapsed: Duration,
-}
-
-impl Results {
-    /// Returns all that any search or random run has reached.
-    pub(super) fn furthest(&self) -> Reached {
-        let mut furthest = self.sample.reached;
-        for attempt in &self.searches {
-            furthest.add(attempt.searched.details.reached);
-        }
-        furthest
-    }
-}
-
 /// The reason why a search has ended early.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stop {
@@ -122,7 +68,9 @@ pub(super) struct Deepening<'a> {
     running: usize,
     /// The complete searches, in the order in which they were made.
     completed: Vec<(Series, Attempt)>,
-    /// The last search that was not complete.
+    /// By the index of their series.
+    unanswered: BTreeMap<usize, Unanswered>,
+    /// The last other search that was not complete.
     last: Option<Attempt>,
     /// The reason to end all series.
     stop: Option<Stop>,
@@ -163,6 +111,7 @@ impl<'a> Deepening<'a> {
             sample: Sample::default(),
             running: 0,
             completed: Vec::new(),
+            unanswered: BTreeMap::new(),
             last: None,
             stop: None,
         }
@@ -183,6 +132,14 @@ impl<'a> Deepening<'a> {
 
         let has_failed = self.stop == Some(Stop::Failure) || self.explorer.halt().is_some();
         let mut searches = self.largest_searches();
+        let mut unanswered = Vec::from_iter(self.unanswered.into_values().rev());
+        unanswered.dedup_by_key(|it| it.attempt.clients());
+        unanswered.retain(|it| {
+            searches
+                .iter()
+                .all(|done| done.clients() != it.attempt.clients())
+        });
+
         if self
             .last
             .as_ref()
@@ -192,7 +149,12 @@ impl<'a> Deepening<'a> {
         } else if has_failed || searches.is_empty() {
             searches = Vec::from_iter(self.last);
         }
+        if searches.is_empty() && !unanswered.is_empty() {
+            searches.push(unanswered.remove(0).attempt);
+        }
+
         Ok(Results {
+            unanswered,
             searches,
             sample: self.sample,
             expects_failover,
@@ -200,17 +162,19 @@ impl<'a> Deepening<'a> {
         })
     }
 
-    /// Returns the last complete search of each series, the finest first.
+    /// Returns the complete searches that no other includes, the finest and latest first.
     fn largest_searches(&mut self) -> Vec<Attempt> {
         let mut completed = std::mem::take(&mut self.completed);
         completed.retain(|(_, attempt)| self.explorer.still_holds(&attempt.searched));
         completed.sort_by_key(|(series, _)| series.index);
         completed.reverse();
-        completed.dedup_by_key(|(series, _)| series.index);
 
-        // A search of single packets includes that of whole exchanges.
-        let mut searches = Vec::from_iter(completed.into_iter().map(|(_, attempt)| attempt));
-        searches.dedup_by(|coarse, fine| coarse.is_within(fine));
+        let mut searches = Vec::new();
+        for (_, attempt) in completed {
+            if !searches.iter().any(|larger| attempt.is_within(larger)) {
+                searches.push(attempt);
+            }
+        }
         searches
     }
 
@@ -233,6 +197,9 @@ impl<'a> Deepening<'a> {
             budget: budget.clone(),
             ..self.request.clone()
         };
+        let mut options = self.options.clone();
+        options.breaks = options.breaks.or(series.breaks);
+
         let mut label = counted(budget.operations.concat().len() as u64, "operation");
         if self.open.timeouts
             && let Some(timeouts) = budget.timeouts.others
@@ -240,37 +207,53 @@ impl<'a> Deepening<'a> {
             label = format!("{label}, {}", counted(timeouts.into(), "timeout"));
         }
         let (attempt, stop) = watched(&mut self.watcher, &label, turn_end, |watch| {
-            let searched = self.explorer.search(&request, &self.options, watch)?;
+            let searched = self.explorer.search(&request, &options, watch)?;
             Ok(Attempt {
                 budget,
                 searched,
+                breaks: options.breaks,
                 is_sample: false,
             })
         })?;
 
+        Ok(self.record(series, attempt, stop))
+    }
+
+    /// Keeps the result of a search. Returns its series if that goes on.
+    fn record(&mut self, series: Series, attempt: Attempt, stop: Stop) -> Option<Series> {
         let statistics = self.explorer.statistics();
         let reached = attempt.searched.details.reached;
         let is_read = unread_write(&attempt.budget, reached).is_none();
         if attempt.is_complete() && is_read {
             let has_succeeded = !series.is_failover || reached.leaders > 1;
+            self.unanswered.remove(&series.index);
             self.completed.push((series.clone(), attempt));
-            return Ok(self.open.raise(series, has_succeeded, &statistics));
+            return self.open.raise(series, has_succeeded, &statistics);
+        }
+
+        if !attempt.unanswered().is_empty() {
+            let index = series.index;
+            let next = self.open.raise(series, false, &statistics);
+            let is_final = next.is_none() && (self.open.timeouts || !has_timers(&statistics));
+            self.unanswered
+                .insert(index, Unanswered { attempt, is_final });
+            return next;
         }
 
         let next = match attempt.searched.found.cut {
             None if attempt.searched.counterexample.is_none() => {
                 self.open.raise(series, is_read, &statistics)
             }
-            Some(Cut::Unanswered(_) | Cut::Unjudged) => self.open.raise(series, false, &statistics),
+            Some(Cut::Unjudged) => self.open.raise(series, false, &statistics),
             Some(Cut::States | Cut::Depth(_) | Cut::Endless(_)) => None,
-            _ if stop == Stop::Turn => return Ok(Some(series)),
+            _ if stop == Stop::Turn => return Some(series),
             _ => {
                 self.stop = Some(stop);
                 None
             }
         };
         self.last = Some(attempt);
-        Ok(next)
+        next
     }
 
     /// Makes one random run.
@@ -288,6 +271,7 @@ impl<'a> Deepening<'a> {
                 Ok(Attempt {
                     budget,
                     searched,
+                    breaks: None,
                     is_sample: true,
                 })
             },

@@ -1,7 +1,9 @@
 //! `tribunal explore maelstrom`: model-checks a program.
 
 mod deepening;
+mod obligations;
 mod report;
+mod results;
 mod series;
 mod silent;
 

@@ -1,5 +1,6 @@
 //! Describes the searches of a program for the report.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -8,18 +9,21 @@ use tribunal_audit::maelstrom::PROTOCOL;
 use tribunal_audit::maelstrom::explore::{
     Cause, Excuse, Explorer, HORIZON, Halt, Merge, Operations, Statistics, waits_of,
 };
+use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Doubt;
+use tribunal_engine::run::events::words::FamilyWords;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::{Atomicity, Cut, Programs};
+use tribunal_exploration::{Atomicity, Reached};
+use tribunal_report::claim::{Claim, smoke_test};
 use tribunal_report::summary::events;
-use tribunal_report::{Checked, Fact};
-use tribunal_simulator::explore;
+use tribunal_report::{Checked, Fact, Report};
 
 use super::super::flags::Args;
-use super::super::report::{Reporter, Violation, why_incomplete};
+use super::super::reached;
+use super::super::report::{Reporter, Violation};
 use super::super::scope::left_out;
-use super::super::{bounds, reached};
-use super::deepening::{Attempt, Results, Sample};
+use super::obligations;
+use super::results::{Attempt, Results, Sample, Unanswered};
 use super::silent::SilentNodes;
 use crate::cli::Exit;
 
@@ -40,35 +44,29 @@ pub(super) fn finish(
     let counterexample = if unproven.is_some() { None } else { found };
 
     let mut violations = Vec::new();
-    let mut halt = None;
-    let mut doubtful = None;
+    let mut doubts = Vec::new();
+    let doubtful = explorer.doubtful().filter(|_| counterexample.is_none());
     if let Some(trace) = counterexample {
         violations.push(Violation::of_trace(trace, Vec::new())?);
-    } else {
-        halt = explorer.halt();
-        doubtful = explorer.doubtful();
-    }
-    let doubts = match (&halt, doubtful) {
-        (Some(halt), _) => vec![Doubt::Incomplete(why_halted(halt))],
-        (_, Some((trace, excuse))) => vec![Doubt::Incomplete(why_doubtful(
+    } else if let Some((trace, excuse)) = doubtful {
+        doubts.push(Doubt::Incomplete(why_doubtful(
             &trace.end.violated,
             *excuse,
-        ))],
-        _ if unproven.is_some() => Vec::from_iter(unproven),
-        _ => [
-            Vec::from_iter(silent.as_ref().map(SilentNodes::doubt)),
-            doubts(searches, &statistics),
-            missing(args, results),
-        ]
-        .concat(),
-    };
+        )));
+    } else if let Some(doubt) = unproven {
+        doubts.push(doubt);
+    } else {
+        doubts.extend(silent.as_ref().map(SilentNodes::doubt));
+        doubts.extend(obligations::doubts(args, workload, explorer, results)?);
+    }
+
+    let halt = explorer.halt().filter(|_| counterexample.is_none());
+    if let Some(halt) = &halt {
+        doubts = vec![Doubt::Incomplete(why_halted(halt))];
+    }
     let mut report = reporter.conclude(&violations, doubts);
 
-    let command = args.program.command.join(" ");
-    let nodes = counted(args.bounds.nodes.into(), "node");
-    report.add_fact("ran", format!("{command}, {nodes}, workload {workload}"));
-    report.facts.extend(searches.iter().flat_map(describe));
-    report.facts.extend(sampled(&results.sample));
+    report.facts.extend(work(args, workload, results));
     report.facts.push(executed(&statistics, results.elapsed));
     if let Some(halt) = &halt {
         report.table = executions(halt);
@@ -76,6 +74,7 @@ pub(super) fn finish(
         report.facts.extend(reporter.store_doubtful(trace)?);
     } else if found.is_none() {
         report.checked = checked(workload, searches);
+        add_claim(&mut report, args.bounds.nodes.into(), results);
         report
             .facts
             .extend(scope(args, workload, searches, &statistics));
@@ -88,6 +87,7 @@ pub(super) fn finish(
         "workload": workload,
         "answer": report.status.answer(),
         "searches": Vec::from_iter(searches.iter().map(json_of)),
+        "unanswered": Vec::from_iter(results.unanswered.iter().map(|it| json_of(&it.attempt))),
         "sample": results.sample,
         "program": statistics,
         "assumed": assumptions(args, searches),
@@ -102,11 +102,15 @@ pub(super) fn finish(
 
 fn json_of(
     Attempt {
-        budget, searched, ..
+        budget,
+        breaks,
+        searched,
+        ..
     }: &Attempt,
 ) -> serde_json::Value {
     json!({
         "budget": budget,
+        "breaks": breaks,
         "progress": searched.found.progress,
         "cut": searched.found.cut,
         "events": searched.details.events,
@@ -128,101 +132,97 @@ fn why_doubtful(violated: &str, excuse: Excuse) -> String {
     }
 }
 
-/// Lists what the command as a whole has not done.
-fn missing(args: &Args, results: &Results) -> Vec<Doubt> {
-    let mut doubts = Vec::new();
-    if results.searches.is_empty() {
-        doubts.push(Doubt::Incomplete(
-            "no search was completed; allow more time (--budget)".to_owned(),
-        ));
-    }
+/// Lists the searches and random runs.
+fn work(args: &Args, workload: &str, results: &Results) -> Vec<Fact> {
+    let nodes = usize::from(args.bounds.nodes);
+    let ran = format!(
+        "{}, {}, workload {workload}",
+        args.program.command.join(" "),
+        counted(nodes as u64, "node")
+    );
+    let mut facts = vec![Fact::new("ran", ran)];
 
-    let done = results.sample.deep_states;
-    if let Some(wanted) = args.deep_states.filter(|wanted| done < *wanted as u64) {
-        doubts.push(Doubt::Incomplete(format!(
-            "only {done} of {wanted} deep states were searched (--budget)"
-        )));
-    }
-
-    // Fixed bounds may end with the second election, but random runs go on after it.
-    let furthest = results.furthest();
-    if results.expects_failover || results.sample.reached.leaders > 1 {
-        doubts.extend(reached::no_failover(furthest));
-    }
-    doubts
-}
-
-fn doubts(searches: &[Attempt], statistics: &Statistics) -> Vec<Doubt> {
-    let mut doubts = Vec::new();
-    for Attempt {
-        budget, searched, ..
-    } in searches
+    let searches = &results.searches;
+    if let Some(failed) = searches
+        .iter()
+        .find(|it| it.searched.counterexample.is_some())
     {
-        for (name, count) in &budget.timeouts.named {
-            if *count != Some(0) && name != Programs::WAIT && !statistics.timers.contains(name) {
-                doubts.push(Doubt::Incomplete(format!(
-                    "no node had a timer `{name}`; a timer is named after the type of its first message"
-                )));
-            }
-        }
-        if budget.term.is_some() && searched.details.events.is_none() {
-            doubts.push(Doubt::Incomplete(
-                "--terms needs protocol events; print them, or use --timeouts".to_owned(),
-            ));
-        }
-
-        let cut = searched.found.cut.as_ref();
-        if cut.is_none() {
-            doubts.extend(reached::unread_write(budget, searched.details.reached));
-        }
-        doubts.extend(explore::doubts(cut, &searched.details, |cut| match cut {
-            Cut::Unanswered(operations) => format!(
-                "`{}` never succeeded; allow more timeouts (--timeouts)",
-                operations.join("`, `")
-            ),
-            _ => why_incomplete(cut),
-        }));
-    }
-    doubts.dedup();
-    doubts
-}
-
-fn describe(attempt: &Attempt) -> Vec<Fact> {
-    let Attempt {
-        budget,
-        searched,
-        is_sample,
-    } = attempt;
-    if *is_sample {
-        return vec![Fact::new("found by", "a random run with partitions")];
+        facts.push(if failed.is_sample {
+            Fact::new("found by", "a random run with partitions and losses")
+        } else {
+            Fact::new("searched", describe(failed, nodes))
+        });
+        return facts;
     }
 
-    let states = counted(searched.found.progress.distinct as u64, "state");
-    let label = if attempt.is_complete() {
-        "exhausted"
-    } else {
-        "searched"
-    };
-    let mut facts = vec![Fact::new(
-        label,
-        format!("{states}: {}", bounds::describe(budget)),
-    )];
-    if searched.counterexample.is_none() {
-        facts.push(Fact::new(
-            "reached",
-            reached::describe(searched.details.reached),
-        ));
+    let mut reached = Reached::default();
+    for attempt in searches.iter().filter(|it| !it.is_sample) {
+        reached.add(attempt.searched.details.reached);
+        let label = if attempt.is_complete() {
+            "exhausted"
+        } else {
+            "searched"
+        };
+        facts.push(Fact::new(label, describe(attempt, nodes)));
     }
+
+    let with_events = searches
+        .iter()
+        .find(|it| it.searched.details.events.is_some());
+    let words = with_events.map_or(FamilyWords::of("raft"), |it| it.summary(nodes).words());
+    if !searches.is_empty() {
+        facts.push(Fact::new("reached", reached::in_words(reached, words)));
+    }
+
+    for Unanswered { attempt, .. } in &results.unanswered {
+        let text = format!(
+            "`{}` in {}",
+            attempt.unanswered().join("`, `"),
+            describe(attempt, nodes)
+        );
+        facts.push(Fact::new("no success", text));
+    }
+    facts.extend(sampled(&results.sample, words));
     facts
 }
 
-fn sampled(sample: &Sample) -> Option<Fact> {
+/// Returns the size of a search, and its flags.
+fn describe(attempt: &Attempt, nodes: usize) -> String {
+    let states = counted(attempt.states() as u64, "state");
+    format!("{states}: {}", attempt.bounds(nodes).flags())
+}
+
+/// Adds the properties and the coverage of all searches, and the bounds of the largest.
+fn add_claim(report: &mut Report<'_>, nodes: usize, results: &Results) {
+    let mut searches = Vec::from_iter(results.searches.iter().filter(|it| !it.is_sample));
+    searches.sort_by_key(|it| Reverse(it.states()));
+    let Some(largest) = searches.first() else {
+        return;
+    };
+
+    let mut claim = Claim::default();
+    for attempt in &searches {
+        claim.add(attempt.summary(nodes).claim());
+    }
+    claim.searches = vec![largest.bounds(nodes)];
+    if searches.len() > 1 {
+        "bounds of the largest search".clone_into(&mut claim.searches[0].heading);
+    }
+
+    report.claim = claim;
+    report.statistics.extend(largest.summary(nodes).sizes());
+    if report.status.answer() == Answer::Valid {
+        report.headline += &smoke_test(largest.states());
+    }
+}
+
+fn sampled(sample: &Sample, words: &FamilyWords) -> Option<Fact> {
     let text = format!(
-        "{} with partitions, and {} around {} of them, which is no proof; reached {}",
+        "{} with network faults, and {} around {} of them, which is no proof; reached {}",
         counted(sample.runs, "random run"),
         counted(sample.states, "state"),
         sample.deep_states,
-        reached::describe(sample.reached)
+        reached::in_words(sample.reached, words)
     );
     (sample.runs > 0).then(|| Fact::new("sampled", text))
 }
@@ -275,7 +275,8 @@ fn scope(args: &Args, workload: &str, searches: &[Attempt], statistics: &Statist
     facts.extend(
         last.and_then(|it| it.searched.details.events.as_ref())
             .into_iter()
-            .flat_map(events::facts),
+            .flat_map(events::facts)
+            .filter(|fact| fact.label != "checked"),
     );
 
     facts.push(Fact::new("assumed", assumptions(args, searches).join("\n")));
@@ -308,7 +309,7 @@ fn untested(args: &Args, workload: &str, results: &Results) -> Option<Fact> {
         lines.push("restarts, and so durability (--crashes 1)");
     }
     if sample.runs == 0 && !Operations::of(workload).templates.is_empty() {
-        lines.push("longer random runs beyond these bounds (--deep-states 20)");
+        lines.push("longer random runs, with all operations and two keys (--deep-states 20)");
     }
     (!lines.is_empty()).then(|| Fact::new("untested", lines.join("\n")))
 }
@@ -341,6 +342,10 @@ fn assumptions(args: &Args, searches: &[Attempt]) -> Vec<String> {
     }
     if searches.iter().any(|it| it.searched.has_cut_loop) {
         assumed.push("a message that is forwarded in a loop is lost after two rounds".to_owned());
+    }
+    if searches.iter().any(|it| it.searched.has_skipped_timers) {
+        assumed
+            .push("on the way to a rare timer, the messages of frequent ones are lost".to_owned());
     }
     assumed.extend(guesses(searches));
     assumed

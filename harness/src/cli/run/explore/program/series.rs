@@ -5,7 +5,7 @@
 //! | series | first bounds | finds |
 //! |---|---|---|
 //! | after the election | n0 leads, n1 may time out too, exchanges with a bare majority | mistakes in a change of leader |
-//! | whole exchanges | one timeout, one active node | mistakes in first elections |
+//! | exchanges | one timeout, one active node, one exchange that breaks off | mistakes in first elections and partial writes |
 //! | single packets | the same | races within an exchange |
 
 use tribunal_audit::maelstrom::explore::{Opening, Operations, SILENT, Statistics};
@@ -50,6 +50,8 @@ pub(super) struct Series {
     pub(super) weight: u32,
     /// The bounds that are the same in all its searches.
     fixed: Budget,
+    /// The most exchanges that break off on a path, unless the user sets it. Each multiplies the executions.
+    pub(super) breaks: Option<u8>,
     /// The number of times that each [`Bound`] was raised.
     raised: [usize; 4],
     /// The timeouts that it reaches before it raises anything else.
@@ -58,6 +60,11 @@ pub(super) struct Series {
     needs_timeouts: bool,
     /// True if it begins after an election, and is to reach a second leader.
     pub(super) is_failover: bool,
+}
+
+/// Returns whether any timeout had a visible effect.
+pub(super) fn has_timers(statistics: &Statistics) -> bool {
+    statistics.timers.iter().any(|name| name != SILENT)
 }
 
 impl OpenBounds {
@@ -107,6 +114,7 @@ impl OpenBounds {
         let mut all = vec![finest.clone()];
         if self.grain {
             all[0].fixed.grain = Atomicity::Exchanges;
+            all[0].breaks = Some(1);
             all.push(finest);
         }
         let failover = opening.and_then(|opening| self.failover(&all[0], opening));
@@ -140,6 +148,7 @@ impl OpenBounds {
 
         Some(Series {
             weight: FAILOVER_WEIGHT,
+            breaks: (fixed.grain == Atomicity::Exchanges).then_some(0),
             fixed,
             raised,
             // A write, an election, and a read.
@@ -180,7 +189,7 @@ impl OpenBounds {
     ) -> Option<Series> {
         use Bound::{Actors, Clients, Timeouts, Waits};
 
-        let has_timers = statistics.timers.iter().any(|name| name != SILENT);
+        let has_timers = has_timers(statistics);
         let [actors, timeouts, clients, waits] = series.raised;
         let can_raise = |bound: &&Bound| match bound {
             Actors => self.actors && actors + 1 < self.nodes,

@@ -9,7 +9,7 @@ use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 
-use super::deepening::Attempt;
+use super::results::Attempt;
 
 /// The events of searches in which some nodes printed none.
 pub(super) struct SilentNodes<'a> {

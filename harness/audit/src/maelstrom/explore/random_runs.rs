@@ -1,0 +1,190 @@
+//! Draws random runs, as steps of `--begin`.
+//!
+//! For example, `isolate n1`, `break 2`, `fire n0`, `heal`, `isolate n0`, `fire n1` is a contested election: n2 votes for
+//! n0, hears nothing more from it, and is then asked by n1.
+
+use tribunal_protocols::draw::{Domain, Draw};
+
+use super::super::members::Node;
+use super::beginnings::{Opening, fire};
+use super::operations::Operations;
+
+/// A run has this many phases, each with one partition and one active node.
+const PHASES: usize = 6;
+
+/// Runs take turns: partitions alone, broken exchanges too, and a contested election before both. Broken exchanges slow
+/// a cluster down, so the first kind gets furthest.
+const KINDS: u64 = 3;
+
+/// The hops after which contested elections break off, in turn. A vote takes two, and four with a pre-vote.
+const ELECTION_HOPS: [usize; 4] = [2, 4, 3, 1];
+
+/// Other exchanges break off within two round trips.
+const HOPS_MAX: usize = 4;
+
+/// The settings of all random runs of a program.
+pub(super) struct RandomRuns {
+    pub(super) opening: Opening,
+    pub(super) nodes: Vec<Node>,
+    pub(super) operations: Operations,
+    pub(super) seed: u64,
+    /// False if links keep the order of their packets.
+    pub(super) may_reorder: bool,
+}
+
+impl RandomRuns {
+    /// Returns a run by its number. It ends without a partition or a delayed packet.
+    pub(super) fn steps(&self, number: u64) -> Vec<String> {
+        let mut run = Run {
+            settings: self,
+            draw: Draw::keyed(self.seed, Domain::Choice, number, 0),
+            steps: Vec::new(),
+            value: 0,
+            is_disturbed: !number.is_multiple_of(KINDS),
+        };
+
+        if number == 1 {
+            run.tour();
+            return run.steps;
+        }
+
+        if number % KINDS == KINDS - 1 && self.opening.is_election && self.nodes.len() > 2 {
+            run.contest(ELECTION_HOPS[(number / KINDS) as usize % ELECTION_HOPS.len()]);
+        } else {
+            run.steps = self.opening.election();
+        }
+        for phase in 0..PHASES {
+            run.phase(phase == 0);
+        }
+        run.steps.push("release".to_owned());
+        run.steps
+    }
+}
+
+struct Run<'a> {
+    settings: &'a RandomRuns,
+    draw: Draw,
+    steps: Vec<String>,
+    /// The last value that was written.
+    value: usize,
+    /// True if exchanges break off, packets are late, and some operations use a second key.
+    is_disturbed: bool,
+}
+
+impl Run<'_> {
+    /// Adds every kind of operation, without faults.
+    fn tour(&mut self) {
+        let opening = self.settings.opening;
+        self.steps.extend(opening.election());
+        for operation in self.settings.operations.tour() {
+            self.steps.extend(opening.invoke(opening.node, operation));
+        }
+    }
+
+    /// Lets two candidates that cannot hear each other ask the same voters. The second then writes, and the first reads.
+    fn contest(&mut self, hops: usize) {
+        let RandomRuns {
+            opening,
+            nodes,
+            operations,
+            ..
+        } = self.settings;
+        // A node that leads from the start is no candidate.
+        let index = opening.node.index() + usize::from(opening.election_timeouts == 0);
+        let [first, second] = [index, index + 1].map(|index| nodes[index % nodes.len()]);
+        let timeouts = opening.election_timeouts.max(1);
+        let voters = nodes.len() - 2;
+
+        self.steps.push(format!("isolate {second}"));
+        for timeout in fire(first, timeouts) {
+            self.steps
+                .extend([format!("break {}", hops * voters), timeout]);
+        }
+
+        self.value += 1;
+        let write = Operations::filled(operations.templates[0], 0, self.value);
+        self.steps
+            .extend(["heal".to_owned(), format!("isolate {first}")]);
+        self.steps.extend(fire(second, timeouts));
+        self.steps.extend(opening.invoke(second, &write));
+
+        let read = operations.templates[operations.templates.len() - 1];
+        self.steps
+            .extend(["heal".to_owned(), format!("isolate {second}")]);
+        self.steps.extend(opening.invoke(first, read));
+        self.steps.push("heal".to_owned());
+    }
+
+    fn phase(&mut self, is_first: bool) {
+        let RandomRuns { opening, nodes, .. } = self.settings;
+        let isolated = nodes.get(self.draw.index(nodes.len() + 1));
+        self.steps
+            .extend(isolated.map(|node| format!("isolate {node}")));
+
+        let mut active = opening.node;
+        if !is_first {
+            active = *self.draw.pick(nodes);
+            // A candidate that has missed a term needs two attempts.
+            let timeouts = opening.election_timeouts.max(1) * self.draw.index(3);
+            fire(active, timeouts).for_each(|step| self.exchange(step));
+        }
+
+        for _ in 0..=self.draw.index(3) {
+            self.operation(active);
+        }
+        self.steps.extend(isolated.map(|_| "heal".to_owned()));
+    }
+
+    fn operation(&mut self, active: Node) {
+        let RandomRuns {
+            opening,
+            nodes,
+            operations,
+            ..
+        } = self.settings;
+        let template = match self.value {
+            0 => operations.templates[0],
+            _ => *self.draw.pick(operations.templates),
+        };
+        let to = if self.one_in(4) {
+            *self.draw.pick(nodes)
+        } else {
+            active
+        };
+        let old = self.value.max(1) - self.draw.index(2);
+        self.value += usize::from(template.contains("NEW"));
+
+        let mut operation = Operations::filled(template, old, self.value);
+        if self.is_disturbed && self.one_in(5) {
+            operation = operation.replace(" x", " y");
+        }
+
+        self.exchange(format!("invoke {to} {operation}"));
+        if !self.one_in(4) {
+            fire(active, opening.operation_timeouts).for_each(|step| self.exchange(step));
+        }
+    }
+
+    /// Adds a step whose exchange may break off, and after which late packets may arrive.
+    fn exchange(&mut self, step: String) {
+        let peers = self.settings.nodes.len() - 1;
+        if !self.is_disturbed || peers == 0 {
+            return self.steps.push(step);
+        }
+
+        if self.one_in(3) {
+            let is_late = self.settings.may_reorder && !self.one_in(3);
+            let verb = if is_late { "delay" } else { "break" };
+            let deliveries = self.draw.index(HOPS_MAX * peers);
+            self.steps.push(format!("{verb} {deliveries}"));
+        }
+        self.steps.push(step);
+        if self.one_in(5) {
+            self.steps.push("release".to_owned());
+        }
+    }
+
+    fn one_in(&mut self, times: usize) -> bool {
+        self.draw.index(times) == 0
+    }
+}
