@@ -38,6 +38,7 @@ pub mod sorted;
 pub mod stats;
 #[doc(hidden)]
 pub mod stored;
+mod structural;
 pub mod symmetry;
 pub mod synthetic;
 pub mod times;

@@ -39,7 +39,7 @@ impl NodeId {
 impl Hash for NodeId {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_i16(self.0.cast_signed());
+        crate::structural::structural(|| state.write_i16(self.0.cast_signed()));
     }
 }
 

@@ -132,7 +132,7 @@ impl NodeSet {
 impl Hash for NodeSet {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_i128(i128::from(self.0));
+        crate::structural::structural(|| state.write_i128(i128::from(self.0)));
     }
 }
 

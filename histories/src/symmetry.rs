@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
+use crate::structural::{IS_STRUCTURAL, structural};
 
 /// The seed of every fingerprint, the same in every run.
 const STATE: FixedState = FixedState::with_seed(0x7269_6275_6e61_6c21);
@@ -120,7 +121,7 @@ fn permutations(nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
     all
 }
 
-/// How a bag is marked: by numbers that nothing else writes as `i32`.
+/// The marks around a bag and its items.
 mod mark {
     pub(super) const BAG: i32 = 1;
     pub(super) const ITEM: i32 = 2;
@@ -130,17 +131,17 @@ mod mark {
 
 /// Hashes items whose order has no meaning.
 fn hash_bag<H: Hasher, T: Hash>(items: impl Iterator<Item = T>, state: &mut H) {
-    state.write_i32(mark::BAG);
+    structural(|| state.write_i32(mark::BAG));
     for item in items {
-        state.write_i32(mark::ITEM);
+        structural(|| state.write_i32(mark::ITEM));
         item.hash(state);
-        state.write_i32(mark::ITEM_END);
+        structural(|| state.write_i32(mark::ITEM_END));
     }
-    state.write_i32(mark::BAG_END);
+    structural(|| state.write_i32(mark::BAG_END));
 }
 
-/// A hasher that renames nodes. It takes each `i16` for a node, each `i128` for a set of nodes, and everything between
-/// certain `i32` marks for a bag. Nothing else that is hashed here contains numbers of these types.
+/// A hasher that renames nodes. Among [`structural`] numbers, an `i16` is a node, an `i128` is a set of nodes, and an
+/// `i32` is a mark.
 struct RenamingHasher<'a> {
     renaming: &'a Renaming,
     /// The hashes that continue after the innermost bag or item ends.
@@ -184,17 +185,29 @@ impl Hasher for RenamingHasher<'_> {
     }
 
     fn write_i16(&mut self, number: i16) {
+        if !IS_STRUCTURAL.get() {
+            return self.top.write_i16(number);
+        }
+
         let node = NodeId(number.cast_unsigned());
         self.top.write_u16(self.renaming.of(node).0);
     }
 
     fn write_i128(&mut self, number: i128) {
+        if !IS_STRUCTURAL.get() {
+            return self.top.write_i128(number);
+        }
+
         let bits = u64::try_from(number).expect("sets of nodes have 64 bits");
         let renamed = self.renaming.of_all(NodeSet::from_bits(bits));
         self.top.write_u64(renamed.bits());
     }
 
     fn write_i32(&mut self, number: i32) {
+        if !IS_STRUCTURAL.get() {
+            return self.top.write_i32(number);
+        }
+
         match number {
             mark::BAG | mark::ITEM => {
                 let outer = std::mem::replace(&mut self.top, STATE.build_hasher());
@@ -296,6 +309,21 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+
+    #[test]
+    fn signed_numbers_are_plain_data() {
+        let renamings = Renaming::within(2, &[NodeSet::all(2)]);
+        let mut seen = std::collections::BTreeSet::new();
+
+        for n in [-1_i16, 1, 2, 3, 4, 5, 7] {
+            for value in [(n, 0, 0), (0, i32::from(n), 0), (0, 0, i128::from(n))] {
+                let value = Unordered(vec![value]);
+                let plain = renamings[0].fingerprint(&value);
+                assert_eq!(renamings[1].fingerprint(&value), plain);
+                assert!(seen.insert(plain), "{value:?}");
+            }
+        }
+    }
 
     /// A value of each kind, about three nodes.
     #[derive(Clone, Hash)]
