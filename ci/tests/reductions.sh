@@ -6,7 +6,7 @@ set -euo pipefail
 tribunal=$1
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
-columns=(all -nodes -absorb -moot -inert -history -order none)
+columns=(all -nodes -absorb -moot -inert -history none)
 
 # search TRIBUNAL FOLDER BUG REDUCTIONS: writes the violated property or a dash to a file.
 search() {

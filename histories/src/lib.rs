@@ -33,6 +33,7 @@ pub mod recorder;
 mod renamings;
 mod role;
 pub mod rule;
+mod size_estimate;
 mod sort;
 pub mod sorted;
 pub mod stats;
@@ -68,6 +69,8 @@ pub use quorum::Quorum;
 pub use recorder::{InFlight, Recorder};
 pub use renamings::{Fingerprints, Renamings};
 pub use rule::RuleBroken;
+#[doc(hidden)]
+pub use size_estimate::size_estimate;
 #[allow(deprecated, reason = "it is released")]
 pub use sort::SortByIndex;
 pub use sorted::{SortedMap, SortedSet};

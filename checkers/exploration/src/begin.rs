@@ -16,7 +16,7 @@ use tribunal_protocols::{Cluster, Step};
 
 use super::bounds::{Atomicity, Budget, Programs};
 use super::runner::{ActionRunner, SearchAction};
-use super::state::CheckerState;
+use super::snapshot::CheckerState;
 
 /// Why a search cannot begin.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -210,7 +210,7 @@ impl InitialState {
         };
         let mut on_step = |step: &Step| self.steps.push(step.clone());
 
-        match runner.run(&mut self.cluster, &whole, &mut (), false, &mut on_step) {
+        match runner.run_on(&mut self.cluster, &whole, &mut on_step) {
             Ok(_) => Ok(()),
             Err(why) => Err(self.error(&format!("`{name}`: {why}"))),
         }
@@ -241,7 +241,6 @@ fn started(setup: &Setup, budget: &Budget, observer: &mut dyn Observer) -> Clust
     if budget.in_order {
         cluster.keep_order_of_packets();
     }
-    cluster.cache_transitions();
     cluster.take_sent();
     if budget.silent_start {
         cluster.retain_packets(|packet| packet.from == packet.to);

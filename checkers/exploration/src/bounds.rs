@@ -59,6 +59,16 @@ pub struct Budget {
     pub finally: Option<String>,
 }
 
+impl Budget {
+    /// Returns how many nodes are asked by clients and have timeouts, in a cluster of this size.
+    pub(super) fn actors_of(&self, nodes: usize) -> usize {
+        self.actors.unwrap_or(nodes).clamp(1, nodes)
+    }
+}
+
+/// The number of oldest unsynced writes of which an unordered disk loses every subset.
+pub(super) const UNORDERED_WRITES_MAX: usize = 4;
+
 /// The rules for nodes that stand for external programs. A message of a node to itself may be late like any other, requests
 /// of clients are never duplicated, and the final request checks that nodes converge.
 #[derive(Clone, Copy, Debug)]
@@ -106,7 +116,8 @@ pub enum Atomicity {
     /// leader learns what was accepted before. The node may still learn late that it has won, because the votes might
     /// have been late.
     Elections,
-    /// All messages among some of the nodes arrive, until none is left. A message to another node is lost.
+    /// All messages among some of the nodes arrive, until none is left or the exchange breaks off. A message to
+    /// another node is lost.
     Exchanges,
     /// Like `Exchanges`, but the messages after an election may reach other nodes than those that voted, or not even
     /// the new leader; and the answers to them may be lost.
@@ -200,7 +211,7 @@ pub struct Reductions {
     pub inert: bool,
     /// Keeps only the real-time order of the clients' history.
     pub history: bool,
-    /// Searches one of two orders of actions that no node takes part in both.
+    /// Deprecated, and without effect: a search takes independent actions in both orders.
     pub order: bool,
 }
 

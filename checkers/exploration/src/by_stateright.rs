@@ -2,21 +2,25 @@
 //!
 //! stateright is asked about one property, [`NOTHING_WRONG`]. Ours are judged when a state is made.
 
-use std::sync::atomic::Ordering;
+use std::borrow::Cow;
+use std::hash::{Hash, Hasher};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
-use stateright::{Checker, HasDiscoveries, Model, Path, Property};
+use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::bounds::{Limits, Strategy};
 use super::config::{SearchConfig, search_of};
 use super::found::{Cut, Found, found};
 use super::options::{SearchDetails, SearchError, SearchOptions};
-use super::runner::SearchAction;
+use super::route::Route;
 use super::search::Search;
 use super::state::SearchState;
+use super::stepper::Stepper;
 use super::{Progress, levels};
 
-/// The most states that may wait in stateright's queue: about 150 MB, which take less than a second to find.
-const WAITING_MAX: usize = 60_000;
+/// The most states that may wait in stateright's queue: about 100 MB.
+const WAITING_MAX: usize = 250_000;
 
 /// With less memory than this, stateright's queue does not fit.
 pub(super) const MEMORY_MIN: usize = 512 << 20;
@@ -24,20 +28,111 @@ pub(super) const MEMORY_MIN: usize = 512 << 20;
 /// The one property that stateright checks.
 const NOTHING_WRONG: &str = "nothing wrong";
 
-impl Model for Search {
-    type State = SearchState;
-    type Action = SearchAction;
+/// A search as stateright's model.
+struct Checked {
+    search: Search,
+    waiting_max: usize,
+    /// True if the search was stopped because too many states waited.
+    is_too_wide: AtomicBool,
+    counterexample: OnceLock<Route>,
+}
 
-    fn init_states(&self) -> Vec<SearchState> {
-        vec![self.start()]
+/// A state with its route, because stateright may hand it to a thread with other tables.
+#[derive(Clone)]
+struct Queued {
+    state: SearchState,
+    /// The route to its parent, and the number of the action from there.
+    origin: Option<(Arc<Route>, usize)>,
+    /// Shared by all states, so its count of references says how many are in memory.
+    alive: Arc<()>,
+}
+
+impl Queued {
+    fn route(&self) -> Route {
+        self.origin
+            .as_ref()
+            .map_or_else(Route::default, |(parent, action)| parent.then(*action))
     }
 
-    fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
-        Self::actions(self, state, actions);
+    fn known_to(&self, stepper: &mut Stepper<'_>) -> Cow<'_, SearchState> {
+        if stepper.knows(&self.state) {
+            Cow::Borrowed(&self.state)
+        } else {
+            Cow::Owned(stepper.state_at(self.route().actions()))
+        }
+    }
+}
+
+impl Hash for Queued {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.state.fingerprint);
+    }
+}
+
+impl PartialEq for Queued {
+    fn eq(&self, other: &Self) -> bool {
+        self.state.fingerprint == other.state.fingerprint
+    }
+}
+
+impl Checked {
+    fn is_nothing_wrong(&self, queued: &Queued) -> bool {
+        let may_be_wrong = queued.state.violation.is_some() || self.search.finally.is_some();
+        let is_wrong = may_be_wrong
+            && self.search.with_stepper(|stepper| {
+                let state = queued.known_to(stepper);
+                stepper.violation(&state).is_some()
+            });
+
+        if is_wrong {
+            self.counterexample.get_or_init(|| queued.route());
+        }
+        !is_wrong
+    }
+}
+
+impl Model for Checked {
+    type State = Queued;
+    /// The successor itself, so that a visit takes the tables only once.
+    type Action = Queued;
+
+    fn init_states(&self) -> Vec<Queued> {
+        vec![Queued {
+            state: self.search.start(),
+            origin: None,
+            alive: Arc::default(),
+        }]
     }
 
-    fn next_state(&self, state: &SearchState, action: SearchAction) -> Option<SearchState> {
-        Self::next_state(self, state, &action)
+    fn actions(&self, queued: &Queued, successors: &mut Vec<Queued>) {
+        let search = &self.search;
+        if Arc::strong_count(&queued.alive) > self.waiting_max {
+            self.is_too_wide.store(true, Ordering::Relaxed);
+            search.stopped.store(true, Ordering::Relaxed);
+        }
+        if search.stopped.load(Ordering::Relaxed) {
+            search.visited.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
+
+        search.with_stepper(|stepper| {
+            stepper.make_room();
+            let (state, route) = (queued.known_to(stepper), Arc::new(queued.route()));
+            let mut actions = Vec::new();
+            stepper.visit(&state, &mut actions);
+
+            for (number, action) in actions.iter().enumerate() {
+                successors.extend(stepper.next_state(&state, action).map(|next| Queued {
+                    state: next.clone(),
+                    origin: Some((Arc::clone(&route), number)),
+                    alive: Arc::clone(&queued.alive),
+                }));
+            }
+        });
+    }
+
+    fn next_state(&self, _state: &Queued, successor: Queued) -> Option<Queued> {
+        Some(successor)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
@@ -52,12 +147,18 @@ pub(super) fn search(
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
 ) -> Result<(Found, SearchDetails), SearchError> {
     let (limits, strategy, threads) = (question.limits, question.strategy, question.threads);
-    let mut search = search_of(question.clone(), options)?;
-    if strategy == Strategy::BreadthFirst {
-        search.waiting_max = WAITING_MAX;
-    }
+    let model = Checked {
+        search: search_of(question.clone(), options)?,
+        waiting_max: if strategy == Strategy::BreadthFirst {
+            WAITING_MAX
+        } else {
+            usize::MAX
+        },
+        is_too_wide: AtomicBool::new(false),
+        counterexample: OnceLock::new(),
+    };
 
-    let builder = search
+    let builder = model
         .checker()
         .threads(threads.max(1))
         .finish_when(HasDiscoveries::AnyFailures);
@@ -84,7 +185,7 @@ pub(super) fn search(
 
 /// Watches a search until it ends. Also returns whether it ended only because it is too wide.
 fn finish(
-    checker: impl Checker<Search>,
+    checker: impl Checker<Checked>,
     limits: Limits,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
 ) -> (Found, SearchDetails, bool) {
@@ -94,26 +195,31 @@ fn finish(
         cut = Cut::of_states(&progress, limits).or_else(|| watch(&progress).map(Cut::Stopped));
     }
     if cut.is_some() {
-        checker.model().stopped.store(true, Ordering::Relaxed);
+        checker
+            .model()
+            .search
+            .stopped
+            .store(true, Ordering::Relaxed);
     }
 
     let checker = checker.join();
-    let search = checker.model();
+    let search = &checker.model().search;
     // A stopped search does not ask for recovery, but the end of this path still has to be judged.
     search.stopped.store(false, Ordering::Relaxed);
-    let path = checker.discovery(NOTHING_WRONG).map(Path::into_vec);
+    let path = checker.model().counterexample.get();
 
     if path.is_none() {
         cut = cut.or_else(|| Cut::of_states(&measure(&checker), limits));
     }
 
-    let is_too_wide = search.is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
+    let is_too_wide =
+        checker.model().is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
     let found = found(search, measure(&checker), cut, path);
     (found, search.details(), is_too_wide)
 }
 
-fn measure(checker: &impl Checker<Search>) -> Progress {
+fn measure(checker: &impl Checker<Checked>) -> Progress {
     let (distinct, generated) = (checker.unique_state_count(), checker.state_count());
-    let search = checker.model();
+    let search = &checker.model().search;
     search.progress(distinct, generated, checker.max_depth())
 }

@@ -1,10 +1,11 @@
 //! The configuration of a search, and the model that is built from it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{OnceLock, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
 use tribunal_checkers::transactions::{LISTS, REGISTERS};
+use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::bugs::Bugs;
 use tribunal_protocols::cluster::Setup;
 
@@ -15,11 +16,15 @@ use super::cost::Cost;
 use super::coverage::Coverage;
 use super::fair::FairCheck;
 use super::known::KnownAnswers;
-use super::options::SearchOptions;
+use super::options::{Goal, SearchOptions};
+use super::peaks::Peaks;
 use super::runner::ActionRunner;
 use super::search::{self, LOCAL_READ, Search, WRONG_HISTORY};
-use super::seen::KnownHistories;
 use super::trace_bounds::TraceBounds;
+use super::workspace::Workspaces;
+
+/// The memory that a search plans with if it has no limit.
+const MEMORY_BYTES: usize = 2 << 30;
 
 /// The cluster, bounds and methods of a search.
 #[derive(Clone, Debug)]
@@ -76,6 +81,24 @@ impl SearchConfig {
         }
     }
 
+    fn request(&self, operation: &str) -> Result<AnyDatum, QuestionError> {
+        let protocol = self.setup.protocol;
+        protocol
+            .request(operation)
+            .ok_or_else(|| QuestionError::Operation {
+                protocol: protocol.name(),
+                operation: operation.to_owned(),
+            })
+    }
+
+    /// Parses the operations of each client.
+    fn requests(&self) -> Result<Vec<Vec<AnyDatum>>, QuestionError> {
+        let clients = self.budget.operations.iter();
+        clients
+            .map(|operations| operations.iter().map(|it| self.request(it)).collect())
+            .collect()
+    }
+
     /// Returns whether clients make local reads, and step rules are on to judge them.
     fn leaves_local_reads_to_rules(&self) -> bool {
         let mut operations = self.budget.operations.iter().flatten();
@@ -108,26 +131,19 @@ pub(super) fn search_from(
     options: &SearchOptions,
 ) -> Result<Search, QuestionError> {
     let protocol = question.setup.protocol;
-    let request = |operation: &String| {
-        let unknown = || QuestionError::Operation {
-            protocol: protocol.name(),
-            operation: operation.clone(),
-        };
-        protocol.request(operation).ok_or_else(unknown)
-    };
-    let finally = question.budget.finally.as_ref().map(request).transpose()?;
-    let clients = question.budget.operations.iter();
-    let requests: Vec<Vec<_>> = clients
-        .map(|operations| operations.iter().map(request).collect())
-        .collect::<Result<_, _>>()?;
+    let finally = question
+        .budget
+        .finally
+        .as_ref()
+        .map(|it| question.request(it))
+        .transpose()?;
+    let requests = question.requests()?;
     let skips_local_reads = question.leaves_local_reads_to_rules();
     let trace_bounds = question.trace_bounds;
     let budget = question.budget;
     let mut reductions = question.reductions;
-    // Random walks gain nothing from this reduction. And a search around a known failure ends at the first violation,
-    // which may lie on the order that is left out.
-    reductions.order &=
-        trace_bounds.is_none() && !matches!(question.strategy, Strategy::RandomWalks { .. });
+    // A condition may name a node.
+    reductions.nodes &= !matches!(options.goal, Some(Goal::Holds(_)));
     // A lasso continues the steps of its path, so the state at its end must be the one that they lead to.
     reductions.inert &= options.fairness.is_none();
     let renamings = search::renamings(
@@ -139,6 +155,15 @@ pub(super) fn search_from(
     );
     let runner = ActionRunner::of(protocol, &budget, reductions).for_programs(options.programs);
     let answered = AnsweredOperations::none_of(budget.operations.iter().map(Vec::len));
+    let coverage = Coverage::of(
+        protocol.name(),
+        initial.checkers.monitor.as_ref(),
+        question.properties.len(),
+    );
+    let stored = options.storage.as_ref().map(|it| it.memory_bytes);
+    let memory_bytes = stored
+        .or(question.limits.memory_bytes)
+        .unwrap_or(MEMORY_BYTES);
 
     Ok(Search {
         runner,
@@ -153,24 +178,25 @@ pub(super) fn search_from(
             .is_none_or(|bounds| bounds.violated == WRONG_HISTORY),
         skips_local_reads,
         trace_bounds,
-        renamings,
-        coverage: Coverage::of(protocol.name(), &question.properties),
+        renamings: Arc::new(renamings),
+        coverage,
         answered,
         excused: options.excused.clone(),
         violating_state: OnceLock::new(),
         cost: Cost::default(),
         properties: question.properties,
         model: question.model,
-        histories: KnownHistories::default(),
+        peaks: Peaks::default(),
+        workspaces: Workspaces::new(question.threads.max(1), memory_bytes),
+        memory_bytes,
         verdicts: KnownAnswers::default(),
         misfit: OnceLock::new(),
         finally,
         fair: options.fairness.map(FairCheck::new),
         unordered_disks: options.unordered_disks,
         endings: KnownAnswers::default(),
-        kinds: RwLock::default(),
-        waiting_max: usize::MAX,
-        is_too_wide: AtomicBool::new(false),
+        breaks: options.breaks,
+        goal: options.goal.clone(),
         stopped: AtomicBool::new(false),
         visited: AtomicU64::new(0),
         beyond_depth: AtomicU64::new(0),

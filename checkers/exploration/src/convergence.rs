@@ -15,7 +15,7 @@ use tribunal_protocols::{ClientId, Cluster, Step};
 
 use super::bounds::Programs;
 use super::search::Search;
-use super::state::{CheckerState, SearchState};
+use super::snapshot::{CheckerState, Snapshot};
 
 /// Wrong reads are a violation after this many rounds, once this much time has passed on every node with a timer.
 const ROUNDS_MIN: u32 = 16;
@@ -43,7 +43,7 @@ impl Search {
 
     /// Returns the steps to wrong final reads, if the nodes do not converge. The first step is a remark, which stands for
     /// the loss of the packets in flight.
-    pub(super) fn divergence(&self, state: &SearchState) -> Option<Vec<Step>> {
+    pub(super) fn divergence(&self, state: &Snapshot) -> Option<Vec<Step>> {
         let request = self
             .finally
             .as_ref()
@@ -91,7 +91,7 @@ impl Search {
 }
 
 impl<'a> Healed<'a> {
-    fn of(search: &'a Search, state: &SearchState) -> Self {
+    fn of(search: &'a Search, state: &Snapshot) -> Self {
         let mut healed = Self {
             search,
             cluster: state.cluster.clone(),
@@ -182,7 +182,7 @@ impl<'a> Healed<'a> {
         }
 
         let earlier = Process::Client(Self::first_reader(search))..Process::Client(first);
-        let mut history = [&self.checkers.seen.events[..], &self.checkers.new_events].concat();
+        let mut history = self.checkers.history.clone();
         history.retain(|event| !earlier.contains(&event.process));
 
         let has_read = |client| {

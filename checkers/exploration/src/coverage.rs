@@ -9,10 +9,9 @@ use tribunal_protocols::Step;
 use tribunal_protocols::registry::Protocol;
 
 use super::events::EventTotals;
-use super::reached::Reached;
-use super::runner::{ActionKind, SearchAction};
-use super::state::CheckerState;
-use tribunal_checkers::properties::PropertyInfo;
+use super::reached::{Milestones, Reached};
+use super::runner::SearchAction;
+use tribunal_checkers::properties::{Monitor, PropertyCoverage};
 
 /// The kinds of steps, in the order in which they are reported.
 const KINDS: [&str; 13] = [
@@ -31,65 +30,96 @@ const KINDS: [&str; 13] = [
     "other",
 ];
 
+const DUPLICATE: usize = 3;
 const CRASH_WITHIN: usize = 7;
 const LOSE: usize = 11;
+
+/// The actions of one thread, by the kind of their first step.
+#[derive(Default)]
+pub(super) struct StepCounts([u64; KINDS.len()]);
+
+impl StepCounts {
+    pub(super) fn count<S>(&mut self, action: &SearchAction<S>, step: &Step) {
+        let kind = match action {
+            SearchAction { loses: true, .. } => LOSE,
+            SearchAction { crash: Some(_), .. } => CRASH_WITHIN,
+            SearchAction {
+                duplicated: Some(_),
+                ..
+            } => DUPLICATE,
+            _ => kind(step),
+        };
+        self.0[kind] += 1;
+    }
+}
 
 /// What a search covered so far, added up over its threads.
 #[derive(Debug, Default)]
 pub(super) struct Coverage {
     steps: [AtomicU64; KINDS.len()],
     /// The protocol's probes.
-    probes: &'static [&'static str],
+    pub(super) probes: &'static [&'static str],
     /// A bit for each probe that was hit.
     hit: AtomicU64,
-    /// The protocol's properties.
-    properties: Vec<&'static str>,
-    /// A bit for each property that was tested.
-    tested: AtomicU64,
+    /// For each property, its tests before the search, and the number of steps that have tested it since.
+    properties: Vec<(PropertyCoverage, AtomicU64)>,
     /// The union of the milestones of all paths.
     reached: AtomicU64,
     pub(super) events: EventTotals,
 }
 
 impl Coverage {
-    pub(super) fn of(protocol: &str, properties: &[&'static PropertyInfo]) -> Self {
+    /// Begins with what the monitor of the first state has tested, which watches so many properties.
+    pub(super) fn of(protocol: &str, monitor: Option<&Monitor>, properties: usize) -> Self {
+        let before = monitor
+            .into_iter()
+            .flat_map(Monitor::exercised)
+            .take(properties);
         let probes = Protocol::named(protocol).map_or(&[][..], |protocol| protocol.probes);
         Self {
             probes,
-            properties: properties.iter().map(|info| info.id).collect(),
+            properties: before.map(|it| (it, AtomicU64::new(0))).collect(),
             ..Self::default()
         }
     }
 
-    /// Counts an action, and the probes and properties of the state that it made.
-    pub(super) fn count(&self, action: &SearchAction, checkers: &CheckerState) {
-        let kind = match &action.kind {
-            ActionKind::Step(_) if action.crash.is_some() => CRASH_WITHIN,
-            ActionKind::Step(step) => kind(step),
-            ActionKind::Lose(_) => LOSE,
-        };
-        self.steps[kind].fetch_add(1, Ordering::Relaxed);
-        self.see(checkers);
-    }
-
-    /// Returns a bit for each probe that the last action hit.
-    pub(super) fn bits(&self, checkers: &CheckerState) -> u64 {
-        let index = |note: &&str| self.probes.iter().position(|probe| probe == note);
-        let places = checkers.notes.iter().filter_map(index);
-        places.fold(0, |bits, index| bits | 1 << index)
-    }
-
-    /// Marks the probes that the last action hit, and the properties that were tested on the way to this state.
-    pub(super) fn see(&self, checkers: &CheckerState) {
-        set(&self.hit, self.bits(checkers));
-        set(&self.reached, checkers.milestones.bits());
-
-        if let Some(monitor) = &checkers.monitor {
-            let places = (0..self.properties.len()).zip(monitor.exercised());
-            let tested = places.filter(|(_, exercise)| exercise.count > 0);
-            let bits = tested.fold(0, |bits, (index, _)| bits | 1 << index);
-            set(&self.tested, bits);
+    pub(super) fn add_steps(&self, counts: &StepCounts) {
+        for (total, count) in self
+            .steps
+            .iter()
+            .zip(counts.0)
+            .filter(|(_, count)| *count > 0)
+        {
+            total.fetch_add(count, Ordering::Relaxed);
         }
+    }
+
+    /// Counts steps that have tested the properties at these positions.
+    pub(super) fn add_tests(&self, positions: &[u16], steps: u64) {
+        for position in positions {
+            self.properties[usize::from(*position)]
+                .1
+                .fetch_add(steps, Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn see_probes(&self, bits: u64) {
+        set(&self.hit, bits);
+    }
+
+    pub(super) fn see_milestones(&self, milestones: &Milestones) {
+        set(&self.reached, milestones.bits());
+    }
+
+    /// Returns each property with the number of steps that have tested it.
+    pub(super) fn applied(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let properties = self.properties.iter();
+        properties.map(|(before, since)| {
+            (
+                before.property,
+                before.count + since.load(Ordering::Relaxed),
+            )
+        })
     }
 
     /// Returns the kinds of steps that were taken, and how often.
@@ -103,12 +133,14 @@ impl Coverage {
 
     /// Returns all counters, for a checkpoint.
     pub(super) fn counters(&self) -> impl Iterator<Item = &AtomicU64> {
-        self.steps.iter()
+        self.steps
+            .iter()
+            .chain(self.properties.iter().map(|(_, count)| count))
     }
 
     /// Returns all sets of bits, for a checkpoint.
-    pub(super) fn masks(&self) -> [&AtomicU64; 3] {
-        [&self.hit, &self.tested, &self.reached]
+    pub(super) fn masks(&self) -> [&AtomicU64; 2] {
+        [&self.hit, &self.reached]
     }
 
     pub(super) fn reached(&self) -> Reached {
@@ -122,7 +154,10 @@ impl Coverage {
 
     /// Returns the properties that were tested.
     pub(super) fn tested(&self) -> impl Iterator<Item = &'static str> {
-        let mut tested: Vec<_> = marked(&self.properties, &self.tested).collect();
+        let mut tested = Vec::from_iter(
+            self.applied()
+                .filter_map(|(id, count)| (count > 0).then_some(id)),
+        );
         for (rule, count) in self
             .events
             .coverage()
@@ -135,6 +170,15 @@ impl Coverage {
         }
         tested.into_iter()
     }
+}
+
+/// Returns a bit for each of a protocol's probes that is among the notes.
+pub(super) fn probe_bits(probes: &[&str], notes: &[&str]) -> u64 {
+    let index = |note| probes.iter().position(|probe| probe == note);
+    notes
+        .iter()
+        .filter_map(index)
+        .fold(0, |bits, index| bits | 1 << index)
 }
 
 /// Sets bits. Most of the time they are set already, and a read is enough: threads then do not wait for each other.
@@ -158,7 +202,7 @@ fn kind(step: &Step) -> usize {
         Step::Invoke { .. } => 0,
         Step::Resend { .. } => 1,
         Step::Deliver(_) => 2,
-        Step::Duplicate(_) => 3,
+        Step::Duplicate(_) => DUPLICATE,
         Step::Fire { .. } => 4,
         Step::Sync { .. } => 5,
         Step::Crash { .. } => 6,

@@ -15,7 +15,7 @@ use super::found::Found;
 use super::levels::search_here;
 use super::options::SearchOptions;
 use super::runner::has_cut;
-use super::state::CheckerState;
+use super::snapshot::CheckerState;
 
 /// A trace never removes lost packets. So only this many of the newest stay in flight, and one older packet each of
 /// this many kinds.
@@ -158,6 +158,8 @@ impl DeepState {
         };
         let options = SearchOptions {
             unordered_disks: true,
+            // Broken exchanges would use up the few states before the second timeout.
+            breaks: Some(0),
             ..SearchOptions::default()
         };
         let mut search = search_from(self.first_state(), config, &options)?;
@@ -197,7 +199,6 @@ impl DeepState {
             }
         }
         cluster.retain_packets(|packet| kept.contains(&packet));
-        cluster.cache_transitions();
         first
     }
 }

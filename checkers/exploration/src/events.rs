@@ -12,31 +12,45 @@ pub(super) struct EventTotals {
     error: OnceLock<String>,
 }
 
-impl EventTotals {
-    /// Counts the events of one transition, given the checkers of the states before and after it.
-    pub(super) fn count(&self, before: Option<&EventChecker>, after: &EventChecker) {
-        // States share a checker until an event changes it.
-        if before.is_some_and(|before| std::ptr::eq(before, after)) {
-            return;
-        }
-        if let Some(error) = after.error() {
-            let (node, why) = (error.origin.node, &error.why);
-            self.error
-                .get_or_init(|| format!("instrumentation error in an event of {node}: {why}"));
-        }
+/// The protocol events of one observation.
+#[derive(Debug)]
+pub(super) struct EventCounts {
+    coverage: Option<EventCoverage>,
+    pub(super) error: Option<String>,
+}
 
-        let Some(mut new) = after.coverage() else {
-            return;
-        };
-        if let Some(old) = before.and_then(EventChecker::coverage) {
+impl EventCounts {
+    /// Returns the difference between the checkers before and after the observation.
+    pub(super) fn between(before: Option<&EventChecker>, after: &EventChecker) -> Self {
+        let mut coverage = after.coverage();
+        if let Some((new, old)) = coverage
+            .as_mut()
+            .zip(before.and_then(EventChecker::coverage))
+        {
             subtract(&mut new.events, &old.events);
             subtract(&mut new.checks, &old.checks);
             subtract(&mut new.unchecked, &old.unchecked);
         }
 
-        match &mut *self.coverage.lock().unwrap_or_else(PoisonError::into_inner) {
-            Some(sum) => sum.add(&new),
-            sum @ None => *sum = Some(new),
+        let error = after.error().map(|error| {
+            let (node, why) = (error.origin.node, &error.why);
+            format!("instrumentation error in an event of {node}: {why}")
+        });
+        Self { coverage, error }
+    }
+}
+
+impl EventTotals {
+    pub(super) fn add(&self, counts: &EventCounts) {
+        if let Some(error) = &counts.error {
+            self.error.get_or_init(|| error.clone());
+        }
+
+        if let Some(new) = &counts.coverage {
+            match &mut *self.coverage.lock().unwrap_or_else(PoisonError::into_inner) {
+                Some(sum) => sum.add(new),
+                sum @ None => *sum = Some(new.clone()),
+            }
         }
     }
 

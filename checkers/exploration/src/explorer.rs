@@ -1,16 +1,20 @@
 //! The search as stateright's explorer shows it in a browser, with each property by its name.
 
+use std::fmt;
+use std::hash::{Hash, Hasher};
+
 use stateright::{Model, Path, Property};
 use tribunal_protocols::Step;
 use tribunal_protocols::cluster::Setup;
 
 use super::begin::QuestionError;
 use super::config::{SearchConfig, search_of};
-use super::found::steps_of;
 use super::options::SearchOptions;
-use super::runner::{ActionKind, SearchAction};
+use super::route::Route;
 use super::search::{NOT_LIVE, Search, WRONG_HISTORY};
-use super::state::SearchState;
+use super::snapshot::Snapshot;
+use super::state::{PackedAction, SearchState};
+use super::stepper::Stepper;
 
 /// A function that draws the steps to a state as SVG. The text names the model of the clients' history.
 pub type Draw = Box<dyn Fn(&Setup, &str, &[Step]) -> Option<String> + Send + Sync>;
@@ -25,9 +29,7 @@ pub fn serve(
     address: std::net::SocketAddr,
     draw: Draw,
 ) -> Result<(), QuestionError> {
-    // People want to see both orders of two actions.
-    let mut search = search_of(question, &SearchOptions::default())?;
-    search.reductions.order = false;
+    let search = search_of(question, &SearchOptions::default())?;
     Explorer { search, draw }.checker().serve(address);
     Ok(())
 }
@@ -39,7 +41,59 @@ struct Explorer {
     draw: Draw,
 }
 
-type Condition = fn(&Explorer, &SearchState) -> bool;
+/// A state as the browser shows it.
+#[derive(Clone)]
+struct Shown {
+    route: Route,
+    fingerprint: u64,
+    snapshot: Snapshot,
+}
+
+impl Shown {
+    fn of(state: &SearchState, route: Route, stepper: &Stepper<'_>) -> Self {
+        Self {
+            route,
+            fingerprint: state.fingerprint,
+            snapshot: stepper.snapshot(state),
+        }
+    }
+}
+
+impl Hash for Shown {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.fingerprint);
+    }
+}
+
+impl PartialEq for Shown {
+    fn eq(&self, other: &Self) -> bool {
+        self.fingerprint == other.fingerprint
+    }
+}
+
+impl fmt::Debug for Shown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.snapshot.fmt(f)
+    }
+}
+
+fn describe(action: &PackedAction, stepper: &Stepper<'_>) -> String {
+    let entry = &stepper.tables.cluster.steps[action.step];
+    if action.loses {
+        return format!("lose {}", entry.packet());
+    }
+
+    let mut text = entry.step.to_string();
+    if !action.participants.is_empty() {
+        text += &format!(", with {}", action.participants);
+    }
+    if let Some(delivery) = action.breaks_after {
+        text += &format!(", until delivery {}", delivery + 1);
+    }
+    text
+}
+
+type Condition = fn(&Explorer, &Shown) -> bool;
 
 /// stateright's conditions are plain functions, which cannot hold the name of a property. So there is one for each
 /// place in the list of properties.
@@ -64,45 +118,56 @@ impl Explorer {
     }
 
     /// Returns whether a state satisfies the property at this place.
-    fn holds(&self, index: usize, state: &SearchState) -> bool {
+    fn holds(&self, index: usize, shown: &Shown) -> bool {
+        let (state, finally) = (&shown.snapshot, self.search.finally.as_ref());
         match self.properties_by_name().nth(index) {
             Some((id @ (NOT_LIVE | WRONG_HISTORY), _)) => {
-                state.violation.as_deref() != Some(id)
-                    && self.search.violated_in_the_end(state) != Some(id)
+                state.violation != Some(id)
+                    && finally.and_then(|it| self.search.violated_in_the_end(state, it)) != Some(id)
             }
-            Some((id, _)) => state.violation.as_deref() != Some(id),
+            Some((id, _)) => state.violation != Some(id),
             None => true,
         }
     }
 }
 
 impl Model for Explorer {
-    type State = SearchState;
-    type Action = SearchAction;
+    type State = Shown;
+    /// The description of an action, and the state after it.
+    type Action = (String, Option<Shown>);
 
-    fn init_states(&self) -> Vec<SearchState> {
-        vec![self.search.start()]
+    fn init_states(&self) -> Vec<Shown> {
+        self.search.with_stepper(|stepper| {
+            vec![Shown::of(&stepper.tables.start, Route::default(), stepper)]
+        })
     }
 
-    fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
-        self.search.actions(state, actions);
+    fn actions(&self, shown: &Shown, successors: &mut Vec<Self::Action>) {
+        self.search.with_stepper(|stepper| {
+            stepper.make_room();
+            let (state, mut actions) = (stepper.state_at(shown.route.actions()), Vec::new());
+            stepper.visit(&state, &mut actions);
+
+            for (number, action) in actions.iter().enumerate() {
+                let next = stepper.next_state(&state, action).cloned();
+                let next = next.map(|next| Shown::of(&next, shown.route.then(number), stepper));
+                successors.push((describe(action, stepper), next));
+            }
+        });
     }
 
-    fn next_state(&self, state: &SearchState, action: SearchAction) -> Option<SearchState> {
-        self.search.next_state(state, &action)
+    fn next_state(&self, _shown: &Shown, (_, next): Self::Action) -> Option<Shown> {
+        next
     }
 
-    fn format_action(&self, action: &SearchAction) -> String {
-        match &action.kind {
-            ActionKind::Step(step) if action.participants.is_empty() => step.to_string(),
-            ActionKind::Step(step) => format!("{step}, with {}", action.participants),
-            ActionKind::Lose(packet) => format!("lose {packet}"),
-        }
+    fn format_action(&self, (text, _): &Self::Action) -> String {
+        text.clone()
     }
 
-    fn as_svg(&self, path: Path<SearchState, SearchAction>) -> Option<String> {
-        let actions: Vec<_> = path.into_actions();
-        let steps = steps_of(&self.search, &actions);
+    fn as_svg(&self, path: Path<Shown, Self::Action>) -> Option<String> {
+        let steps = self
+            .search
+            .with_stepper(|stepper| stepper.steps_of(&path.last_state().route));
         (self.draw)(&self.search.setup, &self.search.model, &steps)
     }
 

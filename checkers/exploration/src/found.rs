@@ -6,9 +6,10 @@ use tribunal_checkers::explore::Progress;
 use tribunal_protocols::Step;
 
 use super::bounds::Limits;
-use super::runner::{ActionKind, SearchAction};
+use super::route::Route;
+use super::runner::is_late_answer;
 use super::search::{NOT_LIVE, Search};
-use super::state::SearchState;
+use super::stepper::Stepper;
 
 /// Why a search is not complete.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
@@ -100,7 +101,7 @@ pub(super) fn found(
     search: &Search,
     progress: Progress,
     mut cut: Option<Cut>,
-    path: Option<Vec<(SearchState, Option<SearchAction>)>>,
+    route: Option<&Route>,
 ) -> Found {
     let beyond_depth = search.beyond_depth.load(Ordering::Relaxed);
     if beyond_depth > 0 {
@@ -120,32 +121,7 @@ pub(super) fn found(
         cut = Some(Cut::Misfit(why.clone()));
     }
 
-    let counterexample = path.map(|path| {
-        // A state knows what it violates, except for the final request, which is asked later.
-        let last = path.last().map(|(state, _)| state);
-        if let Some(last) = last {
-            search.violating_state.get_or_init(|| last.fingerprint());
-        }
-        let violated = last.and_then(|last| match &last.violation {
-            Some(violated) => Some(violated.to_string()),
-            None => search.violated_in_the_end(last).map(str::to_owned),
-        });
-        let violated = violated.unwrap_or_else(|| NOT_LIVE.to_owned());
-        let stuck = last
-            .filter(|last| last.violation.is_none())
-            .zip(search.fair.as_ref());
-        let lasso = stuck
-            .and_then(|(last, fair)| fair.lasso(search, &last.cluster, search.finally.as_ref()?));
-        let ending = lasso.or_else(|| search.divergence(last.filter(|it| it.violation.is_none())?));
-        let places = places_of(search, &path);
-        let actions: Vec<_> = path.into_iter().filter_map(|(_, action)| action).collect();
-        SearchPath {
-            steps: [steps_of(search, &actions), ending.unwrap_or_default()].concat(),
-            actions: actions.len(),
-            violated,
-            places,
-        }
-    });
+    let counterexample = route.map(|route| search.with_stepper(|stepper| stepper.path(route)));
 
     let operations = &search.budget.operations;
     Found {
@@ -157,54 +133,69 @@ pub(super) fn found(
         steps: search.coverage.steps().collect(),
         probes: search.coverage.probes().collect(),
         tested: search.coverage.tested().collect(),
-        histories: if search.details().are_histories_undecided {
-            0
-        } else {
-            search.verdicts.count()
-        },
+        histories: search.judged_histories(),
         unanswered: search.answered.missing(operations, false),
         silent: search.answered.missing(operations, true),
         healed: search.endings.count(),
     }
 }
 
-/// Returns the index of each action of a path in the list of those that were possible.
-fn places_of(search: &Search, path: &[(SearchState, Option<SearchAction>)]) -> Vec<usize> {
-    let place = |(state, taken): &(SearchState, Option<SearchAction>)| {
-        let mut actions = Vec::new();
-        search.add_actions(state, &mut actions);
-        actions
-            .iter()
-            .position(|action| Some(action) == taken.as_ref())
-    };
-    [0].into_iter()
-        .chain(path.iter().filter_map(place))
-        .collect()
-}
+impl Stepper<'_> {
+    /// Returns the path to a state that violates a property.
+    fn path(&mut self, route: &Route) -> SearchPath {
+        let search = self.search;
+        let last = self.state_at(route.actions());
+        search.violating_state.get_or_init(|| last.fingerprint);
+        let violated = self.violation(&last).unwrap_or(NOT_LIVE);
 
-/// Returns the steps of which actions consist, from the start of the cluster on.
-///
-/// The search may have left out counters that make no difference ([`Reductions::inert`](super::Reductions::inert)).
-/// They can be part of messages, and a trace names its steps by the text of messages. So the actions are carried out
-/// again, with the counters.
-pub(super) fn steps_of(search: &Search, actions: &[SearchAction]) -> Vec<Step> {
-    let mut steps = search.initial.steps.clone();
-    let mut cluster = search.initial.cluster.clone();
-    let mut runner = search.runner;
-    runner.reductions.inert = false;
-
-    for action in actions {
-        let mut action = action.clone();
-        // The timer or packet that the action names may have other counters in it this time.
-        if let ActionKind::Step(step) = &mut action.kind {
-            *step = cluster.like(step);
+        let mut steps = self.steps_of(route);
+        if let Some(request) = search.finally.as_ref().filter(|_| last.violation.is_none()) {
+            let last = self.snapshot(&last);
+            let lasso = search
+                .fair
+                .as_ref()
+                .and_then(|fair| fair.lasso(search, &last.cluster, request));
+            steps.extend(
+                lasso
+                    .or_else(|| search.divergence(&last))
+                    .unwrap_or_default(),
+            );
         }
 
-        let mut on_step = |step: &Step| steps.push(step.clone());
-        runner
-            .run(&mut cluster, &action, &mut (), false, &mut on_step)
-            .expect("the search took the same actions");
+        SearchPath {
+            steps,
+            actions: route.actions().count(),
+            violated: violated.to_owned(),
+            places: [0].into_iter().chain(route.actions()).collect(),
+        }
     }
 
-    steps
+    /// Returns the steps of a route, from the start of the cluster on.
+    ///
+    /// The search may have left out counters that make no difference ([`Reductions::inert`](super::Reductions::inert)).
+    /// They can be part of messages, and a trace names its steps by the text of messages. So the actions are carried out
+    /// again on a real cluster, with the counters.
+    pub(super) fn steps_of(&mut self, route: &Route) -> Vec<Step> {
+        let search = self.search;
+        let mut steps = search.initial.steps.clone();
+        let mut cluster = search.initial.cluster.clone();
+        self.state_at(route.actions());
+
+        for ancestor in &self.tables.ancestors {
+            let action = &ancestor.actions[ancestor.taken];
+            // The packet that the action names may have other counters in it this time.
+            let action =
+                action.with_step(cluster.like(&self.tables.cluster.steps[action.step].step));
+            search
+                .runner
+                .run_on(&mut cluster, &action, &mut |step| steps.push(step.clone()))
+                .expect("the search took the same actions");
+
+            if search.reductions.moot {
+                let calls = cluster.clone();
+                cluster.retain_packets(|packet| !is_late_answer(packet, &calls));
+            }
+        }
+        steps
+    }
 }

@@ -54,7 +54,12 @@ impl Search {
                 "set of bounds",
                 format!(
                     "{:?}",
-                    (&self.budget, self.limits.depth, self.unordered_disks)
+                    (
+                        &self.budget,
+                        self.limits.depth,
+                        self.unordered_disks,
+                        self.breaks
+                    )
                 ),
             ),
             (

@@ -24,10 +24,11 @@
 //!
 //! | module | |
 //! |---|---|
-//! | `search` | the model: first state, next states, what is judged |
-//! | `actions` | lists what can happen in a state |
-//! | `runner` | carries out an action, which may be many steps |
-//! | `alike`, `commuting` | leave out states that differ only in names, and orders that lead to the same state |
+//! | `search` | the model: its bounds, its counts, what is judged |
+//! | `tables`, `workspace` | number the parts of states, and remember their transitions |
+//! | `stepper`, `actions`, `successor` | list what can happen in a state, and make the next one |
+//! | `runner`, `exchange` | carry out an action, which may be many steps |
+//! | `alike` | tests whether states that differ only in names may be merged |
 //! | `by_stateright` | lets stateright search the model |
 //! | `levels` | searches breadth-first without storing states: on disk, with checkpoints, in shards, on many machines, and in builds without the feature `stateright` |
 //! | `deep` | searches around a state of a simulated run |
@@ -44,13 +45,13 @@ mod begin;
 mod bounds;
 #[cfg(feature = "stateright")]
 mod by_stateright;
-mod commuting;
 mod config;
 mod convergence;
 mod cost;
 mod coverage;
 mod deep;
 mod events;
+mod exchange;
 #[cfg(feature = "stateright")]
 mod explorer;
 mod fair;
@@ -59,16 +60,22 @@ mod identity;
 mod known;
 mod levels;
 mod options;
+mod peaks;
 mod reached;
 mod recovery;
+mod route;
 mod runner;
 mod search;
-mod seen;
 mod shard;
+mod snapshot;
 mod state;
 mod statistics;
+mod stepper;
+mod successor;
+mod tables;
 mod trace_bounds;
 mod walks;
+mod workspace;
 
 pub use begin::QuestionError;
 #[doc(hidden)]

@@ -6,9 +6,7 @@
 //! Milestones are not part of a state. A state keeps those of the first path to it, so the result is a lower bound.
 
 use serde::Serialize;
-use tribunal_histories::{
-    EventRecord, Kind, NodeId, NodeSet, Observation, Process, Role, fingerprint,
-};
+use tribunal_histories::{EventRecord, Kind, NodeId, NodeSet, Process, fingerprint};
 
 /// The bits of a [`Reached`]. From `LEADERS_SHIFT` on, there is one for each number of leaders.
 const WRITE: u64 = 1;
@@ -65,7 +63,7 @@ impl Reached {
 }
 
 /// The progress of one path. Sets of clients are bits.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Milestones {
     /// See [`Programs::first_leader`](crate::Programs::first_leader).
     pub(super) first_leader: Option<NodeId>,
@@ -85,11 +83,17 @@ pub(super) struct Milestones {
 }
 
 impl Milestones {
-    pub(super) fn observe(&mut self, observation: &Observation<'_>) {
-        if observation.view.role == Role::Leader {
-            self.leaders.insert(observation.node);
+    /// Returns whether [`observe`](Self::observe) may change anything.
+    pub(super) fn is_changed_by(&self, node: NodeId, leads: bool) -> bool {
+        leads && !self.leaders.contains(node) || self.first_leader == Some(node)
+    }
+
+    /// Notes a step of a node.
+    pub(super) fn observe(&mut self, node: NodeId, leads: bool) {
+        if leads {
+            self.leaders.insert(node);
         }
-        if self.first_leader == Some(observation.node) {
+        if self.first_leader == Some(node) {
             self.bypassing = 0;
         }
     }

@@ -1,34 +1,36 @@
-//! The model that is searched: its first state, the actions of a state, and the state after an action.
+//! The model that is searched: its bounds, what its threads have counted, and the verdicts that they share.
 //!
 //! Properties are judged when a state is made, because most of them look at what changed. A state with a violation has
 //! no further actions.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use tribunal_histories::{
-    BuildOptions, EventRecord, History, Kind, NodeSet, Renaming, Renamings, SortedMap, fingerprint,
+    BuildOptions, EventRecord, History, NodeSet, Renaming, Renamings, fingerprint,
 };
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::cluster::Setup;
 use tribunal_protocols::explored::Names;
-use tribunal_protocols::{Cluster, Step};
 
-use super::actions::{UNORDERED_WRITES_MAX, actors};
 use super::alike::names_matter;
 use super::answered::AnsweredOperations;
 use super::begin::InitialState;
-use super::bounds::{Asked, Atomicity, Budget, Limits, Programs, Reductions};
+use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions, UNORDERED_WRITES_MAX};
 use super::cost::Cost;
-use super::coverage::Coverage;
+use super::coverage::{Coverage, probe_bits};
+use super::events::EventCounts;
 use super::fair::FairCheck;
 use super::known::KnownAnswers;
-use super::options::SearchDetails;
+use super::options::{Goal, SearchDetails};
+use super::peaks::Peaks;
 use super::recovery::{NoEnding, Recovery, recovery, try_ending};
-use super::runner::{ActionKind, ActionRunner, SearchAction};
-use super::seen::KnownHistories;
-use super::state::{BudgetUsed, CheckerState, RENAMINGS_MAX, SearchState};
+use super::runner::ActionRunner;
+use super::snapshot::Snapshot;
+use super::tables::cluster::RENAMINGS_MAX;
+use super::tables::histories::Seen;
 use super::trace_bounds::TraceBounds;
+use super::workspace::Workspaces;
 use tribunal_checkers::explore::Progress;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 use tribunal_checkers::{Answer, CheckRequest, check_history};
@@ -49,7 +51,7 @@ pub(super) struct Search {
     /// The bounds of a search around a known failure, which replace the budget.
     pub(super) trace_bounds: Option<TraceBounds>,
     /// The ways to rename nodes that are alike; the first changes nothing.
-    pub(super) renamings: Renamings,
+    pub(super) renamings: Arc<Renamings>,
     pub(super) properties: Vec<&'static PropertyInfo>,
     /// True if the clients' history is judged, and not only the cluster.
     pub(super) judges_history: bool,
@@ -63,6 +65,11 @@ pub(super) struct Search {
     pub(super) fair: Option<FairCheck>,
     /// See [`SearchOptions::unordered_disks`](super::SearchOptions::unordered_disks).
     pub(super) unordered_disks: bool,
+    /// See [`SearchOptions::breaks`](super::SearchOptions::breaks).
+    pub(super) breaks: Option<u8>,
+    pub(super) goal: Option<Goal>,
+    /// The memory that the whole search may take.
+    pub(super) memory_bytes: usize,
 
     /// See [`SearchOptions::excused`](super::SearchOptions::excused).
     pub(super) excused: Vec<u64>,
@@ -72,21 +79,16 @@ pub(super) struct Search {
     pub(super) coverage: Coverage,
     pub(super) answered: AnsweredOperations,
     pub(super) cost: Cost,
-    pub(super) histories: KnownHistories,
+    pub(super) peaks: Peaks,
+    pub(super) workspaces: Workspaces,
     /// Whether a clients' history is wrong, by its fingerprint.
     pub(super) verdicts: KnownAnswers<bool>,
     /// The property that is violated if no further fault happens, by the fingerprint of cluster and history.
     pub(super) endings: KnownAnswers<Option<&'static str>>,
     /// Why a clients' history could not be judged.
     pub(super) misfit: OnceLock<String>,
-    /// The index of each timer's kind, for all timers seen so far.
-    pub(super) kinds: RwLock<SortedMap<AnyDatum, usize>>,
-    /// The most states that may wait in memory.
-    pub(super) waiting_max: usize,
     /// Set to end the search: from then on, no state has further actions.
     pub(super) stopped: AtomicBool,
-    /// True if it was stopped because too many states waited in memory.
-    pub(super) is_too_wide: AtomicBool,
     /// The number of states whose actions were listed.
     pub(super) visited: AtomicU64,
     /// The number of states at the limit of depth, which were not continued.
@@ -106,174 +108,41 @@ pub const NOT_LIVE: &str = "liveness";
 pub const WRONG_HISTORY: &str = "linearizability";
 
 impl Search {
-    /// Returns the first state.
-    pub(super) fn start(&self) -> SearchState {
-        let mut checkers = self.initial.checkers.clone();
-        self.coverage.see(&checkers);
-        // An engine may ask for the first state again.
-        if self.coverage.events.coverage().is_none() {
-            self.count_events(&CheckerState::default(), &checkers);
-        }
-        checkers.notes.clear();
-        self.extend_history(&mut checkers, false);
-
-        let violation = self.violation(&checkers, !self.budget.begin.is_empty());
-        let (cluster, used) = (self.initial.cluster.clone(), BudgetUsed::default());
-        SearchState::new(cluster, checkers, used, None, &self.renamings).violating(violation)
+    /// Returns how many nodes are asked by clients and have timeouts.
+    pub(super) fn actors(&self) -> usize {
+        self.budget.actors_of(self.setup.config.nodes())
     }
 
-    /// Visits a state: adds its actions, unless the search ends there.
-    pub(super) fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
-        self.visited.fetch_add(1, Ordering::Relaxed);
-        self.cost.visit();
-        if Arc::strong_count(&state.alive) > self.waiting_max {
-            self.is_too_wide.store(true, Ordering::Relaxed);
-            self.stopped.store(true, Ordering::Relaxed);
-        }
-
-        if state.violation.is_some() || self.stopped.load(Ordering::Relaxed) {
-            // A path that goes on after a violation shows nothing more.
-            return;
-        }
-        let depth = self.limits.depth;
-        if depth.is_some_and(|depth| state.depth as usize >= depth) {
-            self.beyond_depth.fetch_add(1, Ordering::Relaxed);
-            return;
-        }
-
-        self.add_needed_actions(state, actions);
-    }
-
-    /// Takes an action for the first time, and counts it.
-    pub(super) fn next_state(
-        &self,
-        state: &SearchState,
-        action: &SearchAction,
-    ) -> Option<SearchState> {
-        self.take(state, action, true)
-    }
-
-    /// Adds the actions of a state, without those whose other order is searched.
-    pub(super) fn add_needed_actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
-        self.add_actions(state, actions);
-        if self.reductions.order {
-            let last = state.last.as_ref();
-            state.possible.retain_needed(actions, last, &self.renamings);
+    /// Adds the steps before the search to the coverage. They have reached this term.
+    pub(super) fn count_start(&self, term: u64) {
+        let checkers = &self.initial.checkers;
+        self.peaks.see_term(term);
+        self.coverage
+            .see_probes(probe_bits(self.coverage.probes, &checkers.notes));
+        self.coverage.see_milestones(&checkers.milestones);
+        if let Some(events) = checkers.monitor.as_ref().and_then(Monitor::events) {
+            self.count_events(&EventCounts::between(None, events));
         }
     }
 
-    /// Returns the state that an action has led to before, and does not count the action a second time.
-    pub(super) fn take_again(&self, state: &SearchState, action: &SearchAction) -> SearchState {
-        let next = self.take(state, action, false);
-        next.expect("an action does the same each time")
-    }
-
-    /// Returns the state after an action, unless that is beyond the bounds or needless.
-    pub(super) fn take(
-        &self,
-        state: &SearchState,
-        action: &SearchAction,
-        counts: bool,
-    ) -> Option<SearchState> {
-        let mut cluster = state.cluster.clone();
-        let mut checkers = state.checkers.clone();
-        checkers.notes.clear();
-
-        // In a search around a known failure, an answer arrives at once or never.
-        if let (Some(bounds), ActionKind::Step(step)) = (&self.trace_bounds, &action.kind) {
-            bounds.drop_answers_before(&mut cluster, step);
-        }
-        let result = self
-            .runner
-            .run(&mut cluster, action, &mut checkers, false, &mut |_| ())
-            .ok()?;
-        if result.endless && counts {
-            self.endless.fetch_add(1, Ordering::Relaxed);
-        }
-        // A state beyond the bound does not belong to this search: it is neither judged nor counted.
-        if self.is_beyond_term(&cluster) {
-            return None;
-        }
-        if let Some(monitor) = &mut checkers.monitor {
-            monitor.share();
-        }
-        if counts {
-            self.coverage.count(action, &checkers);
-            self.count_events(&state.checkers, &checkers);
-        }
-
-        let used = self.use_budget(state.used.clone(), action);
-        let is_seen = !checkers.new_events.is_empty();
-        // For example, a promise arrives for a ballot that its proposer has given up, and only the packet disappears.
-        // Whatever can happen in the state without the packet can happen with it.
-        if self.may_be_idle(action) && !is_seen && self.is_idle(state, &cluster, &checkers) {
-            return None;
-        }
-        if let Some(bounds) = &self.trace_bounds {
-            bounds.drop_unreachable(&mut cluster, &used.bounds);
-        }
-
-        let mut new_events = checkers.new_events.iter();
-        let has_returned = new_events.any(|event| event.kind != Kind::Invoke);
-        if has_returned {
-            self.answered.see(&cluster, &checkers.new_events);
-        }
-        if is_seen {
-            self.extend_history(&mut checkers, self.reductions.history);
-        }
-
-        let violation = self.violation(&checkers, has_returned);
-        if let (Some(bounds), Some(violated)) = (&self.trace_bounds, &violation) {
-            // It violates another property than the known run does. States after a violation are not searched.
-            if bounds.violated != **violated {
-                return None;
-            }
-            // The search is breadth-first: no shorter path to this violation is left.
-            self.stopped.store(true, Ordering::Relaxed);
-        }
-
-        let mut next = SearchState::new(cluster, checkers, used, Some(state), &self.renamings)
-            .violating(violation);
-        // Clients see the order of a `read` and a `write`. So only an action of which they saw nothing can change
-        // places with another.
-        if self.reductions.order && !is_seen {
-            next.last = state.possible.take(action, &self.renamings);
-        }
-        Some(next)
-    }
-
-    /// Counts the protocol events of a transition. An error in them ends the search, unless that shortens a known failure.
-    fn count_events(&self, before: &CheckerState, after: &CheckerState) {
-        if let Some(checker) = after
-            .protocol_events()
-            .filter(|_| self.trace_bounds.is_none())
-        {
-            self.coverage
-                .events
-                .count(before.protocol_events(), checker);
-            if checker.error().is_some() {
+    /// Counts protocol events. An error in them ends the search, unless that shortens a known failure.
+    pub(super) fn count_events(&self, counts: &EventCounts) {
+        if self.trace_bounds.is_none() {
+            self.coverage.events.add(counts);
+            if counts.error.is_some() {
                 self.stopped.store(true, Ordering::Relaxed);
             }
         }
     }
 
-    /// Moves the events of the current action into the clients' history.
-    fn extend_history(&self, checkers: &mut CheckerState, sorts: bool) {
-        let mut new = std::mem::take(&mut checkers.new_events);
-        if self.skips_local_reads {
-            new.retain(|event| &*event.function != LOCAL_READ);
-        }
-
-        // Without the history, states that differ in it alone become one.
-        if self.judges_history {
-            checkers.seen = self.histories.extended(&checkers.seen, new, sorts);
-        }
+    /// Returns whether an event belongs to the history of a state. States that differ only in other events become one.
+    pub(super) fn is_judged(&self, event: &EventRecord) -> bool {
+        self.judges_history && !(self.skips_local_reads && &*event.function == LOCAL_READ)
     }
 
-    /// Returns whether a state violates nothing, neither now nor if no further fault happens.
-    pub(super) fn is_nothing_wrong(&self, state: &SearchState) -> bool {
-        self.excused.contains(&state.fingerprint())
-            || state.violation.is_none() && self.violated_in_the_end(state).is_none()
+    /// Returns the depth of a search that has reached so many levels. The last does not count if the limit cut it off.
+    pub(super) fn depth(&self, levels: usize) -> usize {
+        self.limits.depth.map_or(levels, |limit| limit.min(levels))
     }
 
     /// Adds what the search counts itself to these numbers of states.
@@ -282,127 +151,46 @@ impl Search {
         Progress {
             distinct,
             generated,
-            depth,
+            depth: self.depth(depth),
             frontier: distinct.saturating_sub(usize::try_from(visited).unwrap_or(usize::MAX)),
             cpu: self.cost.spent(),
         }
     }
 
-    /// Returns whether an action may be left out if it changes nothing.
-    ///
-    /// A packet that would change nothing can just as well stay in flight: whatever can happen without it can happen
-    /// with it. The exception are links that keep the order of their packets, because others wait behind it. In a
-    /// search around a known failure every such action is left out: the trace without it is shorter.
-    fn may_be_idle(&self, action: &SearchAction) -> bool {
-        match &action.kind {
-            _ if self.trace_bounds.is_some() => true,
-            ActionKind::Step(Step::Deliver(_)) => self.reductions.moot && !self.budget.in_order,
-            // A program is offered a wait before it is known whether it has a deadline.
-            ActionKind::Step(Step::Fire { timer, .. }) => {
-                self.runner.programs.is_some() && Programs::is_wait(timer)
-            }
-            _ => false,
-        }
-    }
-
-    /// Returns whether an action changed nothing but the packets that arrived.
-    fn is_idle(&self, before: &SearchState, cluster: &Cluster, checkers: &CheckerState) -> bool {
-        let remembered = |checkers: &CheckerState| {
-            let monitor = checkers.monitor.as_ref();
-            monitor.map(|monitor| monitor.fingerprint(&self.renamings, 0))
-        };
-        let violation = checkers.monitor.as_ref().and_then(Monitor::violation);
-
-        cluster.has_only_lost_packets_since(&before.cluster)
-            && remembered(checkers) == remembered(&before.checkers)
-            && violation.is_none()
-    }
-
-    /// Returns the budget that is used up after one more action.
-    fn use_budget(&self, mut used: BudgetUsed, action: &SearchAction) -> BudgetUsed {
-        // One answer of each muted node is lost.
-        used.drops += u8::try_from(action.muted.len()).unwrap_or(u8::MAX);
-        used.crashes += u8::from(action.crash.is_some());
-
-        match &action.kind {
-            ActionKind::Lose(_) => used.drops += 1,
-            ActionKind::Step(step) => {
-                if let Some(bounds) = &self.trace_bounds {
-                    bounds.count(step, &mut used.bounds);
-                }
-                self.use_budget_for(step, &mut used);
-            }
-        }
-        used
-    }
-
-    fn use_budget_for(&self, step: &Step, used: &mut BudgetUsed) {
-        match step {
-            Step::Fire { node, .. } if self.runner.is_service(*node) => {}
-            Step::Fire { timer, .. } if self.trace_bounds.is_none() => {
-                let kind = self.kind_of(timer);
-                let is_bounded = self.budget.timeouts.allowed(kind).is_some();
-                used.timeouts[kind] += u8::from(is_bounded);
-            }
-            Step::Crash { .. } => used.crashes += 1,
-            Step::CrashDuring { step, .. } => {
-                used.crashes += 1;
-                self.use_budget_for(step, used);
-            }
-            Step::Restart { .. } => used.restarts += u8::from(self.budget.restarts.is_some()),
-            Step::Duplicate(_) => used.duplicates += 1,
-            Step::Resend { .. } if self.trace_bounds.is_none() => used.resends += 1,
-            Step::Cut { .. } => used.cuts += 1,
-            _ => {}
-        }
-    }
-
-    /// Returns the index of a timer's kind in the budget; 0 for a kind that the budget does not name.
-    pub(super) fn kind_of(&self, timer: &AnyDatum) -> usize {
-        if self.budget.timeouts.named.is_empty() {
-            return 0;
-        }
-
-        let known = self.kinds.read().unwrap_or_else(PoisonError::into_inner);
-        if let Some(kind) = known.get(timer) {
-            return *kind;
-        }
-        drop(known);
-
-        let kind = self.budget.timeouts.kind_of(&timer.to_string());
-        let mut known = self.kinds.write().unwrap_or_else(PoisonError::into_inner);
-        known.insert(timer.clone(), kind);
-        kind
-    }
-
-    /// Returns whether some node has a higher term than the budget allows.
-    pub(super) fn is_beyond_term(&self, cluster: &Cluster) -> bool {
-        let Some(bound) = self.budget.term else {
-            return false;
-        };
-        let mut nodes = cluster.nodes();
-        nodes.any(|node| cluster.view(node).term > bound)
-    }
-
-    /// Returns the property that a new state violates: one of the cluster, or that of the clients' history. A history
-    /// can become wrong only when an operation returns.
-    fn violation(&self, checkers: &CheckerState, has_returned: bool) -> Option<Arc<str>> {
+    /// Returns the property that the first state violates, given its history.
+    pub(super) fn initial_violation(&self, seen: &Seen) -> Option<&'static str> {
+        let InitialState {
+            cluster, checkers, ..
+        } = &self.initial;
         if let Some(violation) = checkers.monitor.as_ref().and_then(Monitor::violation) {
-            return Some(violation.property.into());
-        }
-        if !has_returned || !self.judges_history || self.checks_convergence() {
-            return None;
+            return Some(violation.property);
         }
 
-        let judge = || self.is_wrong(&checkers.seen.events);
-        let is_wrong = self.verdicts.get(checkers.seen.fingerprint, judge);
-        is_wrong.then(|| WRONG_HISTORY.into())
+        match &self.goal {
+            Some(Goal::Probe(probe)) if checkers.notes.contains(probe) => Some(Goal::REACHED),
+            Some(Goal::Holds(holds)) if holds(cluster) => Some(Goal::REACHED),
+            _ if self.budget.begin.is_empty() => None,
+            _ => self.violated_by(seen),
+        }
+    }
+
+    /// Returns the property that a clients' history violates.
+    pub(super) fn violated_by(&self, seen: &Seen) -> Option<&'static str> {
+        let is_wrong = self.judges_history
+            && !self.checks_convergence()
+            && self
+                .verdicts
+                .get(seen.fingerprint, || self.is_wrong(&seen.events));
+        is_wrong.then_some(WRONG_HISTORY)
     }
 
     /// Returns the property that is violated if no further fault happens: the cluster does not answer the final
     /// request, or its nodes answer what contradicts the clients' history.
-    pub(super) fn violated_in_the_end(&self, state: &SearchState) -> Option<&'static str> {
-        let request = self.finally.as_ref()?;
+    pub(super) fn violated_in_the_end(
+        &self,
+        state: &Snapshot,
+        request: &AnyDatum,
+    ) -> Option<&'static str> {
         if self.stopped.load(Ordering::Relaxed) {
             return None;
         }
@@ -411,7 +199,7 @@ impl Search {
         let is_local = self.setup.protocol.is_local(request);
         // Whether a leader can be elected depends on the cluster alone. What each node knows is judged together with
         // what clients saw, so there the same cluster can end well or badly.
-        let seen = is_local.then_some(state.checkers.seen.fingerprint);
+        let seen = is_local.then_some(&state.checkers.history);
         let question = fingerprint(&(cluster.fingerprint(&self.renamings, 0), seen));
 
         self.endings.get(question, || {
@@ -424,7 +212,7 @@ impl Search {
             }
 
             let ended = if is_local {
-                try_ending(cluster, request, &state.checkers.seen.events, &self.model)
+                try_ending(cluster, request, &state.checkers.history, &self.model)
             } else {
                 Err(NoEnding::Unanswered(recovery(cluster, request)))
             };
@@ -445,6 +233,15 @@ impl Search {
         })
     }
 
+    /// Returns the number of clients' histories that were checked, or 0 if none had a verdict.
+    pub(super) fn judged_histories(&self) -> usize {
+        if self.decided.load(Ordering::Relaxed) > 0 {
+            self.verdicts.count()
+        } else {
+            0
+        }
+    }
+
     /// Returns the details that do not depend on the engine.
     pub(super) fn details(&self) -> SearchDetails {
         let is_set = |flag: &AtomicU64| flag.load(Ordering::Relaxed) > 0;
@@ -457,6 +254,14 @@ impl Search {
             events: self.coverage.events.coverage(),
             reached: self.coverage.reached(),
             violating_state: self.violating_state.get().copied(),
+            applied: self.coverage.applied().collect(),
+            histories: self.judged_histories(),
+            sizes: self
+                .workspaces
+                .sizes(self.setup.config.nodes(), &self.properties),
+            used: self
+                .peaks
+                .used(&self.budget.timeouts, self.workspaces.timers()),
             ..SearchDetails::default()
         }
     }
@@ -527,7 +332,7 @@ pub(super) fn renamings(
         return Renamings::none(nodes);
     }
 
-    let actors = NodeSet::all(actors(budget, nodes));
+    let actors = NodeSet::all(budget.actors_of(nodes));
     let passive = NodeSet::all(nodes).without(actors);
     let mut classes = Vec::new();
     let names_matter_to = setup.protocol.names_matter();

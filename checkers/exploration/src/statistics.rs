@@ -31,7 +31,7 @@ pub struct UsedBounds {
     pub timers: BTreeSet<String>,
 }
 
-/// The number of different values that each part of a state had in this process.
+/// The number of different values that each part of a state had in this process, since its tables were last emptied.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct TableSizes {

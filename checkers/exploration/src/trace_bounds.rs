@@ -22,9 +22,6 @@ use tribunal_protocols::cluster::{Address, Body, Cluster, Packet, SharedPacket, 
 use tribunal_protocols::contract::ClientId;
 use tribunal_protocols::{CrashLoss, Step};
 
-use super::runner::SearchAction;
-use super::state::SearchState;
-
 /// The messages between nodes that may arrive in a bounded run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -269,7 +266,7 @@ impl TraceBounds {
     }
 
     /// Returns whether a packet may still arrive.
-    fn may_arrive(&self, packet: &SharedPacket, used: &BoundsUsed) -> bool {
+    pub(super) fn may_arrive(&self, packet: &SharedPacket, used: &BoundsUsed) -> bool {
         let Some((from, to, kind)) = class_of(packet) else {
             return true;
         };
@@ -289,15 +286,14 @@ impl TraceBounds {
         }
     }
 
-    /// Adds every action that the bounds allow in a state.
-    pub(super) fn add_actions(
+    /// Lists every step that the bounds allow in a state. `effects_of` is [`Cluster::effects_of`], or a faster equivalent.
+    pub(super) fn steps(
         &self,
-        state: &SearchState,
+        cluster: &Cluster,
+        used: &BoundsUsed,
         sync: SyncMode,
-        actions: &mut Vec<SearchAction>,
-    ) {
-        let (cluster, used) = (&state.cluster, &state.used.bounds);
-
+        effects_of: &mut dyn FnMut(&Step) -> usize,
+    ) -> Vec<Step> {
         let mut steps = Vec::new();
         for step in cluster.enabled() {
             match &step {
@@ -316,13 +312,24 @@ impl TraceBounds {
             // The request of this client arrives first. Everything else can wait.
             let client = Address::Client(client);
             steps.retain(|step| matches!(step, Step::Deliver(packet) if packet.from == client));
-            self.add_crashes_within(state, sync, &steps, actions);
-            actions.extend(steps.into_iter().map(SearchAction::of));
-            return;
         }
-        self.add_crashes_within(state, sync, &steps, actions);
-        self.add_client_steps(state, &mut steps);
+        let mut all = self.crashes_within(cluster, used, sync, &steps, effects_of);
+        all.append(&mut steps);
+        if used.requesting.is_none() {
+            self.add_client_steps(cluster, used, &mut all);
+            self.add_faults(cluster, used, sync, &mut all);
+        }
+        all
+    }
 
+    /// Adds duplicates, crashes between steps, and restarts.
+    fn add_faults(
+        &self,
+        cluster: &Cluster,
+        used: &BoundsUsed,
+        sync: SyncMode,
+        steps: &mut Vec<Step>,
+    ) {
         let packets = cluster.network().map(|(packet, _)| packet);
         let packets = packets.filter(|packet| packet.from != packet.to);
         let duplicates = packets.map(|packet| Step::Duplicate(packet.clone()));
@@ -337,7 +344,6 @@ impl TraceBounds {
                 steps.extend(losses.map(|loss| Step::Crash { node, loss }));
             }
         }
-        actions.extend(steps.into_iter().map(SearchAction::of));
     }
 
     /// Lists what a disk may lose in a crash between two steps.
@@ -357,25 +363,24 @@ impl TraceBounds {
             .chain(self.losses.iter().copied())
     }
 
-    /// Adds the crashes in the middle of these steps, and those after a step whose writes wait for the disk.
-    fn add_crashes_within(
+    /// Lists the crashes in the middle of these steps, and those after a step whose writes wait for the disk.
+    fn crashes_within(
         &self,
-        state: &SearchState,
+        cluster: &Cluster,
+        used: &BoundsUsed,
         sync: SyncMode,
         steps: &[Step],
-        actions: &mut Vec<SearchAction>,
-    ) {
-        if !self.crash_within_steps {
-            return;
-        }
-        for step in steps {
+        effects_of: &mut dyn FnMut(&Step) -> usize,
+    ) -> Vec<Step> {
+        let mut crashes = Vec::new();
+        for step in steps.iter().filter(|_| self.crash_within_steps) {
             let node = step.node();
-            let Some(node) = node.filter(|node| self.may_crash(*node, &state.used.bounds)) else {
+            let Some(node) = node.filter(|node| self.may_crash(*node, used)) else {
                 continue;
             };
 
             // To lose more than the writes of this step is to crash before the step, which is another action.
-            let unsynced = state.cluster.node(node).unsynced_count();
+            let unsynced = cluster.node(node).unsynced_count();
             let end = match sync {
                 SyncMode::Immediate => 1,
                 SyncMode::Explicit => u16::try_from(unsynced)
@@ -384,23 +389,23 @@ impl TraceBounds {
             };
 
             // A crash after no effect is a crash before the step, which is another action.
-            let effects = state.cluster.effects_of(step).unwrap_or(0);
+            let effects = effects_of(step);
             for effects in 1..=u16::try_from(effects).unwrap_or(u16::MAX) {
                 let last = (0..end).map(CrashLoss::Last);
-                actions.extend(last.chain(self.losses.iter().copied()).map(|loss| {
-                    SearchAction::of(Step::CrashDuring {
+                crashes.extend(last.chain(self.losses.iter().copied()).map(|loss| {
+                    Step::CrashDuring {
                         step: Box::new(step.clone()),
                         effects,
                         loss,
-                    })
+                    }
                 }));
             }
         }
+        crashes
     }
 
     /// Adds the next operations of idle clients, and the requests that the others may send again.
-    fn add_client_steps(&self, state: &SearchState, steps: &mut Vec<Step>) {
-        let cluster = &state.cluster;
+    fn add_client_steps(&self, cluster: &Cluster, used: &BoundsUsed, steps: &mut Vec<Step>) {
         for (client, operations) in &self.invoked {
             let (made, is_open) = cluster.call(*client).unwrap_or((0, false));
             let next = operations.iter().filter(|step| {
@@ -416,27 +421,18 @@ impl TraceBounds {
         let resends = resends.filter(|step| match step {
             Step::Resend { client, .. } => {
                 let call = cluster.call(*client);
-                call.is_some_and(|(_, is_open)| is_open) && self.is_left(step, &state.used.bounds)
+                call.is_some_and(|(_, is_open)| is_open) && self.is_left(step, used)
             }
             _ => false,
         });
         steps.extend(resends.cloned());
     }
 
-    /// Drops all answers before a step that delivers none, because answers arrive at once or never.
-    pub(super) fn drop_answers_before(&self, cluster: &mut Cluster, step: &Step) {
+    /// Returns whether the answers in flight are dropped before a step, because answers arrive at once or never.
+    pub(super) fn drops_answers_before(&self, step: &Step) -> bool {
         let is_answer =
             matches!(step, Step::Deliver(packet) if matches!(packet.to, Address::Client(_)));
-        if !is_answer && !self.clients_are_late() {
-            cluster.retain_packets(|packet| matches!(packet.to, Address::Node(_)));
-        }
-    }
-
-    /// Drops the packets that can no longer arrive within the bounds.
-    pub(super) fn drop_unreachable(&self, cluster: &mut Cluster, used: &BoundsUsed) {
-        if self.scope != MessageScope::Everything {
-            cluster.retain_packets(|packet| self.may_arrive(packet, used));
-        }
+        !is_answer && !self.clients_are_late()
     }
 }
 

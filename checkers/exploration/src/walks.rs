@@ -7,8 +7,8 @@
 //! - Half of the walks go on from a rare state instead of the start. For example, the first walk that hits both probes
 //!   "a leader steps down" and "a log is truncated" saves its state, and later walks start from it.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::thread;
 
 use rustc_hash::FxHashSet;
@@ -17,9 +17,10 @@ use tribunal_protocols::Step;
 
 use super::Progress;
 use super::found::{Cut, Found, found};
-use super::runner::{ActionKind, SearchAction};
+use super::route::Route;
 use super::search::Search;
 use super::state::SearchState;
+use super::stepper::Stepper;
 
 /// The most actions of a walk. Timers that may fire for ever lead nowhere new.
 const ACTIONS_MAX: u32 = 400;
@@ -30,28 +31,14 @@ const RARE_MAX: usize = 2_000;
 /// One in this many actions is chosen among those that deliver nothing.
 const OTHER_EVERY: u64 = 3;
 
-/// The actions of a walk, the last one first. Walks from one rare state share their beginning.
-#[derive(Clone, Default)]
-struct ActionList(Option<Arc<(SearchAction, Self)>>);
-
-impl ActionList {
-    fn to_vec(&self) -> Vec<SearchAction> {
-        let mut actions = Vec::new();
-        let mut rest = self;
-        while let Some(last) = &rest.0 {
-            actions.push(last.0.clone());
-            rest = &last.1;
-        }
-        actions.reverse();
-        actions
-    }
-}
+/// One in this many actions may be an exchange that breaks off. Most variants do, and no election would ever end.
+const BREAK_EVERY: u64 = 3;
 
 /// A state on a walk, and the actions that lead to it.
 #[derive(Clone)]
 struct WalkPosition {
     state: SearchState,
-    actions: ActionList,
+    route: Route,
     /// The probes that were hit on the way, as bits.
     probes: u64,
 }
@@ -62,7 +49,7 @@ struct SharedProgress {
     states: AtomicUsize,
     longest: AtomicUsize,
     /// The actions that lead to a violation.
-    counterexample: OnceLock<Vec<SearchAction>>,
+    counterexample: OnceLock<Route>,
 }
 
 struct RandomWalker<'a> {
@@ -103,7 +90,7 @@ pub(super) fn walk(
                 rare: Vec::new(),
                 states_left,
             };
-            scope.spawn(|| walker.run())
+            scope.spawn(|| search.with_stepper(|stepper| walker.run(stepper)))
         });
         let walkers: Vec<_> = walkers.collect();
 
@@ -119,8 +106,7 @@ pub(super) fn walk(
     // A stopped search does not ask for recovery, but the end of this path still has to be judged.
     search.stopped.store(false, Ordering::Relaxed);
     let counterexample = shared.counterexample.get();
-    let path = counterexample.map(|actions| path_of(search, actions));
-    found(search, progress(search, &shared), Some(cut), path)
+    found(search, progress(search, &shared), Some(cut), counterexample)
 }
 
 fn progress(search: &Search, shared: &SharedProgress) -> Progress {
@@ -134,32 +120,22 @@ fn progress(search: &Search, shared: &SharedProgress) -> Progress {
     }
 }
 
-/// Returns the states of a walk, each with the action that follows.
-fn path_of(search: &Search, actions: &[SearchAction]) -> Vec<(SearchState, Option<SearchAction>)> {
-    let mut state = search.start();
-    let mut path = Vec::with_capacity(actions.len() + 1);
-    for action in actions {
-        let next = search.next_state(&state, action);
-        let next = next.expect("an action that was taken once can be taken again");
-        path.push((state, Some(action.clone())));
-        state = next;
-    }
-    path.push((state, None));
-    path
-}
-
 impl RandomWalker<'_> {
-    fn run(mut self) {
+    fn run(mut self, stepper: &mut Stepper<'_>) {
         let start = WalkPosition {
-            state: self.search.start(),
-            actions: ActionList::default(),
+            state: stepper.state_at([]),
+            route: Route::default(),
             probes: 0,
         };
         while !self.is_over() {
             // The upper half of the numbers means the start.
             let drawn = self.draw(2 * self.rare.len() as u64) as usize;
-            let from = self.rare.get(drawn).unwrap_or(&start).clone();
-            self.walk(from);
+            let mut from = self.rare.get(drawn).unwrap_or(&start).clone();
+            stepper.make_room();
+            if !stepper.knows(&from.state) {
+                from.state = stepper.state_at(from.route.actions());
+            }
+            self.walk(stepper, from);
         }
     }
 
@@ -173,22 +149,22 @@ impl RandomWalker<'_> {
         fingerprint(&(self.seed, self.drawn)) % below.max(1)
     }
 
-    fn walk(&mut self, mut at: WalkPosition) {
+    fn walk(&mut self, stepper: &mut Stepper<'_>, mut at: WalkPosition) {
         while at.state.depth < ACTIONS_MAX && !self.is_over() {
             let state = &at.state;
-            if !self.search.is_nothing_wrong(state) {
+            if stepper.violation(state).is_some() {
                 let counterexample = &self.progress.counterexample;
-                counterexample.get_or_init(|| at.actions.to_vec());
+                counterexample.get_or_init(|| at.route.clone());
                 self.search.stopped.store(true, Ordering::Relaxed);
                 return;
             }
 
-            let Some((action, state)) = self.next(state) else {
+            let Some((action, state)) = self.next(stepper, state) else {
                 return;
             };
-            at.probes |= self.search.coverage.bits(&state.checkers);
+            at.probes |= stepper.probes;
             at.state = state;
-            at.actions = ActionList(Some(Arc::new((action, at.actions))));
+            at.route = at.route.then(action);
 
             self.states_left -= 1;
             self.progress.states.fetch_add(1, Ordering::Relaxed);
@@ -204,13 +180,26 @@ impl RandomWalker<'_> {
     }
 
     /// Takes a random action that is possible and changes something.
-    fn next(&mut self, state: &SearchState) -> Option<(SearchAction, SearchState)> {
+    fn next(
+        &mut self,
+        stepper: &mut Stepper<'_>,
+        state: &SearchState,
+    ) -> Option<(usize, SearchState)> {
         let mut actions = Vec::new();
-        self.search.actions(state, &mut actions);
-        let is_delivery =
-            |action: &SearchAction| matches!(&action.kind, ActionKind::Step(Step::Deliver(_)));
-        let (mut deliveries, mut others): (Vec<_>, Vec<_>) =
-            actions.into_iter().partition(is_delivery);
+        stepper.visit(state, &mut actions);
+
+        let breaks = |number: usize| actions[number].breaks_after.is_some();
+        let may_break = (0..actions.len()).any(breaks) && self.draw(BREAK_EVERY) == 0;
+        let is_delivery = |number: &usize| {
+            let action = &actions[*number];
+            !action.loses
+                && matches!(
+                    stepper.tables.cluster.steps[action.step].step,
+                    Step::Deliver(_)
+                )
+        };
+        let numbers = (0..actions.len()).filter(|number| may_break || !breaks(*number));
+        let (mut deliveries, mut others): (Vec<_>, Vec<_>) = numbers.partition(is_delivery);
 
         loop {
             // An action may change nothing or exceed a bound. Then another one is drawn.
@@ -225,8 +214,8 @@ impl RandomWalker<'_> {
 
             let index = self.draw(drawn_from.len() as u64) as usize;
             let action = drawn_from.swap_remove(index);
-            if let Some(next) = self.search.next_state(state, &action) {
-                return Some((action, next));
+            if let Some(next) = stepper.next_state(state, &actions[action]) {
+                return Some((action, next.clone()));
             }
         }
     }

@@ -3,6 +3,7 @@
 //! Changes are found once for all properties, at a cost that depends on how much changed: a log is compared with a copy
 //! of its former state, from the end backwards, until the prefix digests agree.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use tribunal_histories::{
@@ -55,6 +56,21 @@ impl PreviousView {
             kept -= 1;
         }
         kept
+    }
+
+    /// Returns the view after an observation of this node. It reads no other node.
+    #[doc(hidden)]
+    pub fn after(self: &Arc<Self>, now: &Observation<'_>) -> Arc<Self> {
+        let mut view = Arc::clone(self);
+        Self::update(&mut view, now, self.kept_in(&now.view.log));
+        view
+    }
+
+    /// Remembers an observation. The node's log is unchanged up to `kept`.
+    pub(super) fn update(view: &mut Arc<Self>, now: &Observation<'_>, kept: u64) {
+        if !view.is_shown_by(now, kept) {
+            Arc::make_mut(view).remember(now, kept);
+        }
     }
 
     fn remember(&mut self, now: &Observation<'_>, kept: u64) {
@@ -176,10 +192,21 @@ pub struct StepContext<'a> {
     pub states: &'a States,
     /// The index of the last entry that was committed before this moment.
     pub committed_before: u64,
+    /// Read only through [`Self::view_of`].
     past: &'a [Arc<PreviousView>],
+    /// Set when a property reads the view of another node, so that a search knows what its result depends on.
+    read_other_views: Option<&'a Cell<bool>>,
 }
 
 impl<'a> StepContext<'a> {
+    /// Returns what a node showed before this moment.
+    pub(super) fn view_of(&self, node: NodeId) -> &'a PreviousView {
+        if let Some(flag) = self.read_other_views.filter(|_| node != self.now.node) {
+            flag.set(true);
+        }
+        &self.past[node.index()]
+    }
+
     /// Returns the number of nodes.
     pub fn nodes(&self) -> usize {
         self.past.len()
@@ -208,7 +235,7 @@ impl<'a> StepContext<'a> {
     pub fn voters(&self, node: NodeId) -> Voters {
         let shown = match self.group() {
             Some(group) if node == self.now.node => Some(group.voters),
-            _ => self.past[node.index()].voters,
+            _ => self.view_of(node).voters,
         };
         shown.unwrap_or_else(|| everybody(self.nodes()))
     }
@@ -218,7 +245,7 @@ impl<'a> StepContext<'a> {
         if node == self.now.node {
             return self.now.view.commit_index;
         }
-        self.past[node.index()].commit_index
+        self.view_of(node).commit_index
     }
 
     /// Returns the observed node's entry in a table that has one for each node.
@@ -243,7 +270,7 @@ impl<'a> StepContext<'a> {
 
     /// Returns all nodes as they were before this moment.
     pub fn past(&self) -> impl Iterator<Item = (NodeId, &'a PreviousView)> {
-        NodeId::all(self.past.len()).zip(self.past.iter().map(|past| &**past))
+        NodeId::all(self.past.len()).map(|node| (node, self.view_of(node)))
     }
 
     /// Returns whether the observed node lost its volatile state, so that what it showed before does not bind it.
@@ -329,29 +356,27 @@ fn everybody(nodes: usize) -> Voters {
 /// What is remembered of all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Ghost {
-    /// For each node, what it showed last. Clones share the parts that have not changed since.
-    past: Vec<Arc<PreviousView>>,
     committed: Arc<Committed>,
     states: Arc<States>,
 }
 
 impl Ghost {
     /// Returns an observation together with what was known before it.
-    pub(super) fn context<'a>(&'a mut self, now: &'a Observation<'a>) -> StepContext<'a> {
-        let nodes = now.logs.nodes().max(now.node.index() + 1);
-        if self.past.len() < nodes {
-            self.past.resize_with(nodes, Arc::default);
-        }
-
+    pub(super) fn context<'a>(
+        &'a mut self,
+        now: &'a Observation<'a>,
+        past: &'a [Arc<PreviousView>],
+        read_other_views: Option<&'a Cell<bool>>,
+    ) -> StepContext<'a> {
         let committed_before = self.committed.last_index();
-        let before = &self.past[now.node.index()];
+        let before = &past[now.node.index()];
         if self.committed.lacks(&now.view) {
             // What a leader commits in a step is committed under the configuration in force at the start of the step,
             // because the leader may append the next configuration in the same step.
             let shown = before
                 .voters
                 .or(group_of(&now.view).map(|group| group.voters));
-            let voters = shown.unwrap_or_else(|| everybody(nodes));
+            let voters = shown.unwrap_or_else(|| everybody(past.len()));
             Arc::make_mut(&mut self.committed).cover(now.node, voters, &now.view);
         }
 
@@ -363,27 +388,22 @@ impl Ghost {
             committed: &self.committed,
             states: &self.states,
             committed_before,
-            past: &self.past,
+            past,
+            read_other_views,
         }
     }
 
-    /// Returns a number that is the same for equal memories. It depends only on what was ever committed, because what
-    /// nodes showed last is also what they show now.
+    /// Returns a number that is the same for equal memories.
     pub(super) fn fingerprint(&self, renamings: &Renamings, which: usize) -> u64 {
         let remembered = (&*self.committed, &*self.states);
         renamings.fingerprints(&remembered).under(which)
     }
 
-    /// Remembers an observation. The node's log is unchanged up to `kept`.
-    pub(super) fn remember(&mut self, now: &Observation<'_>, kept: u64) {
-        let past = &mut self.past[now.node.index()];
-        if past.is_shown_by(now, kept) {
-            return;
-        }
-        if now.view.applied_index != past.applied_index {
+    /// Remembers an observation of a node that showed `before` until then.
+    pub(super) fn remember(&mut self, now: &Observation<'_>, before: &PreviousView) {
+        if now.view.applied_index != before.applied_index {
             Arc::make_mut(&mut self.states).remember(now.node, &now.view);
         }
-        Arc::make_mut(past).remember(now, kept);
     }
 }
 

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-use tribunal_histories::Renaming;
+use tribunal_histories::{Renaming, size_estimate};
 
 use crate::context::StepContext;
 
@@ -114,6 +114,12 @@ pub trait Boxed {
 
     /// Returns the property itself, for comparisons.
     fn as_any(&self) -> &dyn Any;
+
+    /// Estimates the bytes that its memory takes.
+    #[doc(hidden)]
+    fn size_estimate(&self) -> usize {
+        size_of_val(self)
+    }
 }
 
 impl<P: Property + Clone + Hash + PartialEq + 'static> Boxed for P {
@@ -131,6 +137,10 @@ impl<P: Property + Clone + Hash + PartialEq + 'static> Boxed for P {
 
     fn as_any(&self) -> &dyn Any {
         self
+    }
+
+    fn size_estimate(&self) -> usize {
+        size_estimate(self)
     }
 }
 

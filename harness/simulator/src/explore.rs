@@ -10,7 +10,7 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{
-    Asked, Budget, Cut, Found, Limits, Progress, QuestionError, Reductions, SearchConfig,
+    Asked, Budget, Cut, Found, Goal, Limits, Progress, QuestionError, Reductions, SearchConfig,
     SearchDetails, SearchOptions, Strategy, explore, explore_with,
 };
 use tribunal_histories::Trace;
@@ -133,6 +133,18 @@ pub fn explore_protocol_with(
         shard
             .silent
             .retain(|operation| is_of_client(protocol, operation));
+    }
+    if let Some(path) = found
+        .counterexample
+        .take_if(|path| path.violated == Goal::REACHED)
+    {
+        let limits = tribunal_checkers::Limits::default();
+        details.witness = Some(record(&config.setup, &path.steps, &config.model, None, limits).0);
+        let exploration = Exploration {
+            actions: Some(path.actions),
+            ..conclude_search(&config, found)
+        };
+        return Ok((exploration, details));
     }
     // Another shard may have tested what this one has not.
     if options.shard.is_none() {

@@ -143,30 +143,6 @@ fn the_names_of_a_walk_lead_the_same_way_again() {
     }
 }
 
-/// Short walks from the same start reach the same states again, and continue differently from there.
-#[test]
-fn a_world_that_remembers_what_nodes_did_ends_where_one_that_does_not_ends() {
-    for sync in [SyncMode::Immediate, SyncMode::Explicit] {
-        let starts = [0, 1, 2].map(|seed| {
-            let mut start = World::<Raft>::fresh(config(seed), sync, &mut ());
-            start.cache_transitions();
-            start
-        });
-        for (seed, start) in (0..600).zip(starts.iter().cycle()) {
-            let (end, events, names) = walk(seed, 60, sync);
-            let (mut world, mut again) = (start.clone(), Vec::new());
-            for name in &names {
-                let step = world
-                    .find(name)
-                    .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-                world.take(&step, &mut again).expect("it is enabled");
-            }
-            assert_eq!(again, events, "seed {seed}");
-            assert!(world == end, "seed {seed}");
-        }
-    }
-}
-
 #[test]
 fn no_bug_is_on_by_accident() {
     assert_eq!(Config::of(5).bugs, Bugs::NONE);

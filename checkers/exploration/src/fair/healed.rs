@@ -266,7 +266,7 @@ impl Healed {
         };
         let taken = rules
             .runner
-            .run(&mut self.cluster, &action, &mut (), false, &mut |step| {
+            .run_on(&mut self.cluster, &action, &mut |step| {
                 if let Some(packet) = step
                     .packet()
                     .filter(|packet| packet.to == Address::Client(rules.client))

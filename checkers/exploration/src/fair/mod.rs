@@ -25,8 +25,8 @@ use tribunal_histories::NodeSet;
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::{Cluster, Step};
 
-use super::actions::subsets;
 use super::options::Fairness;
+use super::runner::subsets;
 use super::search::Search;
 use counters::Counters;
 use cycles::{Classes, Edge, Lasso, Node, fair_lasso};

@@ -1,7 +1,7 @@
 //! A breadth-first search that stores no states. It can keep its data on disk, be resumed, and be divided into shards.
 //!
 //! stateright keeps each state that it has not visited yet. In a wide search of Raft these are three of four states, at
-//! 2 kB each. Here a state is only a fingerprint and a [`Link`]: the number of its parent, and that of an action.
+//! 300 bytes each. Here a state is only a fingerprint and a [`Link`]: the number of its parent, and that of an action.
 //!
 //! ```text
 //! level 0    start
@@ -42,18 +42,20 @@ use super::Progress;
 use super::found::{Cut, Found, found};
 use super::identity::this_build;
 use super::options::{Engine, SearchDetails, SearchError, SearchOptions};
-use super::runner::SearchAction;
+use super::route::Route;
 use super::search::Search;
 use super::shard::ShardSummary;
 use super::state::SearchState;
+use super::stepper::Stepper;
 use store::{Identity, Link, Store};
 use visitor::Visitor;
 
 /// The number of states that a thread takes at a time.
 const CHUNK: u64 = 128;
 
-/// The most states of a level whose children are kept: some tens of megabytes. Tests have levels of both kinds.
-const NARROW_MAX: u64 = if cfg!(test) { 64 } else { 4_096 };
+/// The children of a level are kept if the search has this much memory for each of its states. A child takes about 200
+/// bytes. Tests have levels of both kinds.
+const NARROW_BYTES: usize = if cfg!(test) { 32 << 20 } else { 32 << 10 };
 
 /// The fingerprints are split, so that threads rarely wait for each other, and a table that grows is small.
 const TABLES: usize = 256;
@@ -73,11 +75,7 @@ struct Children {
     kept: Kept,
 }
 
-/// States are boxed because they are large, and the list grows and is moved.
-type Kept = Vec<Box<SearchState>>;
-
-/// A path from the start to a state: each state, and the action that was taken there.
-type Path = Vec<(SearchState, Option<SearchAction>)>;
+type Kept = Vec<SearchState>;
 
 /// The progress of a search. States are numbered in the order in which they were found.
 #[derive(Clone, Copy)]
@@ -96,7 +94,6 @@ struct Position {
 struct Shared<'a> {
     search: &'a Search,
     options: &'a SearchOptions,
-    start: SearchState,
     /// The fingerprints that are not on disk.
     seen: Vec<Mutex<FxHashSet<u64>>>,
     /// Until a batch ends, this includes states that are on disk already.
@@ -108,7 +105,7 @@ struct Shared<'a> {
     sample_end: AtomicU64,
     /// Set to end the search after this batch, with a checkpoint.
     is_paused: AtomicBool,
-    counterexample: OnceLock<Path>,
+    counterexample: OnceLock<Route>,
 }
 
 /// The part of a search that changes only between batches.
@@ -242,7 +239,6 @@ impl<'a> Shared<'a> {
         Self {
             search,
             options,
-            start: search.start(),
             seen: (0..TABLES).map(|_| Mutex::default()).collect(),
             distinct: AtomicU64::new(0),
             generated: AtomicU64::new(0),
@@ -290,7 +286,8 @@ impl<'a> Shared<'a> {
             }
         }
 
-        self.insert(&self.start);
+        self.insert(self.search.start().fingerprint);
+        self.generated.store(1, Relaxed);
         queue.store.new_links.push(Link::default());
         Ok(queue)
     }
@@ -306,6 +303,7 @@ impl<'a> Shared<'a> {
             ],
             self.search.counters(),
             self.search.coverage.masks().into(),
+            self.search.peaks.all().collect(),
         ]
         .concat()
     }
@@ -359,20 +357,22 @@ impl<'a> Shared<'a> {
         self.search.stopped.store(false, Relaxed);
         let progress = self.progress();
         let cut = cut.or_else(|| Cut::of_states(&progress, self.search.limits));
-        found(self.search, progress, cut, self.counterexample.into_inner())
+        found(self.search, progress, cut, self.counterexample.get())
     }
 
     fn table(&self, fingerprint: u64) -> MutexGuard<'_, FxHashSet<u64>> {
         locked(&self.seen[fingerprint as usize % TABLES])
     }
 
-    /// Counts a state, and returns whether it is new to the memory.
-    fn insert(&self, state: &SearchState) -> bool {
-        let is_new = self.table(state.fingerprint()).insert(state.fingerprint());
-        self.generated.fetch_add(1, Relaxed);
-        self.distinct.fetch_add(is_new.into(), Relaxed);
+    /// Adds the fingerprint of a state, and returns whether it is new to the memory.
+    fn insert(&self, state: u64) -> bool {
+        let is_new = self.table(state).insert(state);
+        if !is_new {
+            return false;
+        }
+        self.distinct.fetch_add(1, Relaxed);
 
-        let hash = fingerprint(&state.fingerprint());
+        let hash = fingerprint(&state);
         if hash < self.sample_end.load(Relaxed) {
             let mut sample = locked(&self.sample);
             if let Err(index) = sample.binary_search(&hash) {
@@ -384,7 +384,7 @@ impl<'a> Shared<'a> {
                 );
             }
         }
-        is_new
+        true
     }
 
     /// Returns whether the search has ended at once, perhaps in the middle of a state.
@@ -412,9 +412,12 @@ impl<'a> Shared<'a> {
     }
 
     fn visit_all(&self, queue: &mut Queue, threads: usize) -> io::Result<()> {
-        if !self.search.is_nothing_wrong(&self.start) {
-            self.counterexample
-                .get_or_init(|| vec![(self.start.clone(), None)]);
+        if self
+            .search
+            .with_stepper(|it| it.violation(&it.tables.start))
+            .is_some()
+        {
+            self.counterexample.get_or_init(Route::default);
         }
 
         // The kept states of this level, and those of the next one.
@@ -471,17 +474,17 @@ impl<'a> Shared<'a> {
     fn visit_batch(
         &self,
         queue: &mut Queue,
-        kept: &[Box<SearchState>],
+        kept: &[SearchState],
         threads: usize,
     ) -> io::Result<Vec<Children>> {
         let at = queue.at;
         let first_kept = at.next_level - kept.len() as u64;
-        let keeps = at.end - at.next <= NARROW_MAX;
+        let keeps = at.end - at.next <= (self.search.memory_bytes / NARROW_BYTES) as u64;
         // Otherwise chunks must be finished, because the search may go on from here.
         let is_in_memory = queue.store.saved() == 0 && !queue.store.has_checkpoints();
         let chunks = Mutex::new(Vec::new());
 
-        let work = || -> io::Result<()> {
+        let visit = |stepper: &mut Stepper<'_>| -> io::Result<()> {
             let mut visitor = Visitor::new(self, &queue.store, at.level as usize);
             loop {
                 let mut taken = locked(&chunks);
@@ -500,12 +503,13 @@ impl<'a> Shared<'a> {
                     }
                     let state = index
                         .checked_sub(first_kept)
-                        .map(|place| &*kept[place as usize]);
-                    visitor.visit(index, state, keeps, &mut children)?;
+                        .map(|place| &kept[place as usize]);
+                    visitor.visit(stepper, index, state, keeps, &mut children)?;
                 }
                 locked(&chunks)[chunk] = children;
             }
         };
+        let work = || self.search.with_stepper(visit);
         thread::scope(|scope| {
             let count = (threads as u64).min((at.end - at.next).div_ceil(CHUNK));
             let others: Vec<_> = (1..count).map(|_| scope.spawn(work)).collect();

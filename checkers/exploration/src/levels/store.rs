@@ -27,7 +27,7 @@ const LINKS: &str = "links";
 const RUN: &str = "visited-";
 
 /// The action by which a state was reached first: the number of the state before, and the index of the action among the
-/// needed actions of that state.
+/// actions of that state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Link(u64);
 

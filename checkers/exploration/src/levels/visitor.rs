@@ -1,31 +1,30 @@
 //! A thread of a search by levels, which makes states again from their links.
 
 use std::io;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::store::{Link, Store, Window};
-use super::{Children, Path, Shared};
-use crate::runner::SearchAction;
-use crate::state::SearchState;
+use super::{Children, Shared};
+use crate::state::{PackedAction, SearchState};
+use crate::stepper::Stepper;
 
-/// A state on the path that a thread keeps.
-struct Ancestor {
-    /// Its number.
-    index: u64,
-    state: SearchState,
-    actions: Vec<SearchAction>,
+/// One level of the last route that was looked up.
+#[derive(Default)]
+struct Hop {
+    /// The number of the state, and that of the action that led to it.
+    state: Option<u64>,
+    action: usize,
+    /// The links around that state.
+    window: Window,
 }
 
 /// A thread that visits states of one level.
 pub(super) struct Visitor<'a> {
     shared: &'a Shared<'a>,
     store: &'a Store,
-    level: usize,
-    /// For each level above, the ancestor of the state that was made last.
-    path: Vec<Ancestor>,
-    /// For each level, the links around that ancestor.
-    windows: Vec<Window>,
-    /// Empty between two visits.
-    actions: Vec<SearchAction>,
+    /// For each level from 1 to this one.
+    hops: Vec<Hop>,
+    actions: Vec<PackedAction>,
 }
 
 impl<'a> Visitor<'a> {
@@ -33,9 +32,7 @@ impl<'a> Visitor<'a> {
         Self {
             shared,
             store,
-            level,
-            path: Vec::new(),
-            windows: (0..=level).map(|_| Window::default()).collect(),
+            hops: (0..level).map(|_| Hop::default()).collect(),
             actions: Vec::new(),
         }
     }
@@ -43,88 +40,58 @@ impl<'a> Visitor<'a> {
     /// Takes each action of a state, and adds the states that are not in memory. With `keeps`, they are kept whole.
     pub(super) fn visit(
         &mut self,
+        stepper: &mut Stepper<'_>,
         index: u64,
         kept: Option<&SearchState>,
         keeps: bool,
         children: &mut Children,
     ) -> io::Result<()> {
-        let search = self.shared.search;
+        stepper.make_room();
         let rebuilt;
-        let state = if let Some(state) = kept {
+        let state = if let Some(state) = kept.filter(|state| stepper.knows(state)) {
             state
         } else {
-            rebuilt = self.rebuild(self.level, index)?;
+            rebuilt = stepper.state_at(self.route(index)?);
             &rebuilt
         };
-        let mut actions = std::mem::take(&mut self.actions);
-        search.actions(state, &mut actions);
+        self.actions.clear();
+        stepper.visit(state, &mut self.actions);
 
-        for (number, action) in actions.drain(..).enumerate() {
-            let next = search.next_state(state, &action);
-            let Some(next) = next.filter(|next| self.shared.insert(next)) else {
+        let mut generated = 0;
+        for (number, action) in self.actions.iter().enumerate() {
+            let Some(next) = stepper.next_state(state, action) else {
                 continue;
             };
-            if !search.is_nothing_wrong(&next) {
-                let mut path = self.path_to(index)?;
-                path.extend([(state.clone(), Some(action)), (next, None)]);
-                self.shared.counterexample.get_or_init(|| path);
-                return Ok(());
+            generated += 1;
+            if !self.shared.insert(next.fingerprint) {
+                continue;
             }
 
+            let next = &stepper.tables.scratch.next;
+            if stepper.violation(next).is_some() {
+                let route = self.route(index)?.chain([number]).collect();
+                self.shared.counterexample.get_or_init(|| route);
+                break;
+            }
             children
                 .links
-                .push((Link::new(index, number), next.fingerprint()));
-            children.kept.extend(keeps.then(|| Box::new(next)));
+                .push((Link::new(index, number), next.fingerprint));
+            children.kept.extend(keeps.then(|| next.clone()));
         }
-        self.actions = actions;
+        self.shared.generated.fetch_add(generated, Relaxed);
         Ok(())
     }
 
-    /// Makes a state again, from the nearest of its ancestors that is on the path.
-    fn rebuild(&mut self, level: usize, index: u64) -> io::Result<SearchState> {
-        let search = self.shared.search;
-        let Some(above) = level.checked_sub(1) else {
-            return Ok(self.shared.start.clone());
-        };
-        let link = self.store.link(index, &mut self.windows[level])?;
-
-        if self
-            .path
-            .get(above)
-            .is_none_or(|kept| kept.index != link.parent())
-        {
-            let state = self.rebuild(above, link.parent())?;
-            let mut actions = Vec::new();
-            search.add_needed_actions(&state, &mut actions);
-            self.path.truncate(above);
-            self.path.push(Ancestor {
-                index: link.parent(),
-                state,
-                actions,
-            });
+    /// Returns the numbers of the actions that lead to a state of this level.
+    fn route(&mut self, mut index: u64) -> io::Result<impl Iterator<Item = usize>> {
+        for hop in self.hops.iter_mut().rev() {
+            if hop.state == Some(index) {
+                break;
+            }
+            let link = self.store.link(index, &mut hop.window)?;
+            (hop.state, hop.action) = (Some(index), link.action());
+            index = link.parent();
         }
-
-        let Ancestor { state, actions, .. } = &self.path[above];
-        Ok(search.take_again(state, &actions[link.action()]))
-    }
-
-    /// Returns the path to a state of this level, without that state.
-    fn path_to(&mut self, index: u64) -> io::Result<Path> {
-        // A state that was kept has no ancestors on the path yet.
-        self.rebuild(self.level, index)?;
-        let children = self
-            .path
-            .iter()
-            .skip(1)
-            .map(|kept| kept.index)
-            .chain([index]);
-        let steps = self.path.iter().zip(children).map(|(kept, child)| {
-            let link = self.store.link(child, &mut Window::default())?;
-            Ok((
-                kept.state.clone(),
-                Some(kept.actions[link.action()].clone()),
-            ))
-        });
-        steps.collect()
+        Ok(self.hops.iter().map(|hop| hop.action))
     }
 }

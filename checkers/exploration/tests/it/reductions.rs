@@ -65,13 +65,6 @@ fn assert_same_verdicts<N: Explored>(small: &Small, bug: &str) {
     }
     let (.., reduced) = searched::<N>(small, None, Reductions::ALL);
     assert!(reduced < full, "{}: {reduced} of {full} states", N::NAME);
-    // The reduction of orders leaves out actions, but never a state.
-    let in_any_order = Reductions {
-        order: false,
-        ..Reductions::ALL
-    };
-    let (.., both) = searched::<N>(small, None, in_any_order);
-    assert_eq!(reduced, both, "{}: orders that differ", N::NAME);
 }
 
 fn clients(operations: &[&str]) -> Vec<Vec<String>> {

@@ -381,6 +381,12 @@ impl EventChecker {
             .map_or(0, |family| family.positions().len())
     }
 
+    /// Returns the nodes that have restarted since their first event.
+    pub(crate) fn restarted(&self) -> NodeSet {
+        let has_restarted = |node: &NodeId| self.details.0.nodes[node.index()].tally.has_restarted;
+        self.active.iter().filter(has_restarted).collect()
+    }
+
     /// Returns the events that show the violation, if events have shown one.
     pub fn breach(&self) -> Option<&Breach> {
         self.details.0.breach.as_ref()

@@ -35,7 +35,7 @@ impl EventSet {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct NodeTally {
     events: EventSet,
-    has_restarted: bool,
+    pub(super) has_restarted: bool,
     after_restart: Option<EventSet>,
     has_reported_since_start: bool,
     /// The highest entry that any of its events was about.

@@ -36,11 +36,11 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
 fn leader_counts(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (node, view) = (context.now.node, &context.now.view);
     let mut tested = false;
-    for ((peer, past), progress) in context.past().zip(view.peers) {
+    for (peer, progress) in NodeId::all(context.nodes()).zip(view.peers) {
         let before = context.before.peers.get(peer.index());
         let counted = before.filter(|_| context.leads_on());
         let raised = progress.match_index > counted.map_or(0, |before| before.match_index);
-        if peer == node || !raised || past.term != view.term {
+        if peer == node || !raised || context.view_of(peer).term != view.term {
             continue;
         }
         let leader = KnownLog(node, view.log);

@@ -1,6 +1,6 @@
 //! RI9: terms, commit, applied and match indexes never decrease.
 
-use tribunal_histories::{ByNode, Cause};
+use tribunal_histories::{ByNode, Cause, NodeId};
 
 use crate::{Property, PropertyInfo, StepContext, Violation};
 
@@ -82,7 +82,7 @@ fn rises(context: &StepContext<'_>, what: &str, before: u64, now: u64) -> Result
 fn match_indexes_rise(context: &StepContext<'_>) -> Result<(), Violation> {
     let (node, view) = (context.now.node, &context.now.view);
     let peers = context.before.peers.iter().zip(view.peers);
-    for ((peer, _), (before, now)) in context.past().zip(peers) {
+    for (peer, (before, now)) in NodeId::all(context.nodes()).zip(peers) {
         if now.match_index < before.match_index {
             return Err(INFO.broken(format!(
                 "{node}, leading term {}, lowered its match index for {peer} from {} to {}",

@@ -15,10 +15,10 @@ mod network;
 mod node_state;
 mod observer;
 mod packet;
+mod parts;
 mod setup;
 mod step;
 mod transition;
-mod transition_cache;
 
 use std::any::Any;
 use std::sync::Arc;
@@ -32,6 +32,8 @@ pub use packet::{Address, Body, Packet, SharedPacket};
 pub use setup::Setup;
 pub use step::{Step, fold_delivery};
 pub use transition::SyncMode;
+#[doc(hidden)]
+pub use {node_state::SharedState, transition::Transition};
 
 use crate::any::{AnyConfig, AnyDatum, AnyNode, Implementation};
 use crate::contract::TimerRange;
@@ -39,9 +41,7 @@ use crate::disk::CrashLoss;
 use clients::Calls;
 use hashed::Hashed;
 use network::PacketsInFlight;
-use node_state::SharedState;
-use transition::{NodeEvent, Transition, Transitions};
-use transition_cache::TransitionCache;
+use transition::NodeEvent;
 
 /// A cluster: its nodes, disks, network, timers and clients.
 #[derive(Clone, Debug)]
@@ -66,8 +66,6 @@ struct ClusterConfig {
     protocol: &'static dyn Implementation,
     config: AnyConfig,
     sync: SyncMode,
-    /// The cache of transitions, if it is on.
-    known: Option<TransitionCache>,
 }
 
 /// The step cannot be taken now.
@@ -82,7 +80,6 @@ impl Cluster {
             protocol: setup.protocol,
             config: setup.config.clone(),
             sync: setup.sync,
-            known: None,
         };
 
         let mut cluster = Self {
@@ -100,16 +97,9 @@ impl Cluster {
         cluster
     }
 
-    /// Caches what nodes do in response to events, for this cluster and its clones. A search takes the same step of the
-    /// same node in thousands of clusters. The results do not depend on the cache.
-    pub fn cache_transitions(&mut self) {
-        self.fixed = Arc::new(ClusterConfig {
-            protocol: self.fixed.protocol,
-            config: self.fixed.config.clone(),
-            sync: self.fixed.sync,
-            known: Some(TransitionCache::new()),
-        });
-    }
+    /// Does nothing.
+    #[deprecated(note = "a search keeps its own tables of transitions")]
+    pub fn cache_transitions(&mut self) {}
 
     /// Returns the protocol of the nodes.
     pub fn protocol(&self) -> &'static dyn Implementation {
@@ -301,11 +291,6 @@ impl Cluster {
     /// `None` for other steps, and for those that are not possible now.
     pub fn effects_of(&self, step: &Step) -> Option<usize> {
         let (node, what) = self.given(step, None)?;
-        if let Some(transitions) = self.cached_transitions(node, &what) {
-            return transitions
-                .first()
-                .map(|(_, transition)| transition.effects);
-        }
         let mut node_state = self.node_states[node.index()].clone();
         let transition = node_state.change().undergo(&what);
         Some(transition.effects)
@@ -322,33 +307,25 @@ impl Cluster {
                 .iter()
                 .any(|packet| packet.from == packet.to)
         };
-        if let Some(transitions) = self.cached_transitions(node, &what) {
-            return transitions.iter().any(|(_, transition)| says(transition));
-        }
         let mut node_state = self.node_states[node.index()].clone();
         says(&node_state.change().undergo(&what))
     }
 
     /// Returns what a step means for its node, if the step is possible now.
     fn given(&self, step: &Step, cut: Option<usize>) -> Option<(NodeId, NodeEvent)> {
-        match step {
-            Step::Deliver(packet) if self.arrives(packet) && self.network.has(packet) => {
-                let Address::Node(node) = packet.to else {
-                    return None;
-                };
-                let packet = packet.clone();
-                Some((node, NodeEvent::Deliver { packet, cut }))
-            }
+        let is_enabled = match step {
+            Step::Deliver(packet) => self.arrives(packet) && self.network.has(packet),
             Step::Fire {
                 node,
                 timer,
                 choice,
-            } if self.choices(*node, timer) > *choice => {
-                let (timer, choice) = (timer.clone(), *choice);
-                Some((*node, NodeEvent::Fire { timer, choice, cut }))
-            }
-            _ => None,
-        }
+            } => self.choices(*node, timer) > *choice,
+            _ => false,
+        };
+        Some((
+            step.node().filter(|_| is_enabled)?,
+            NodeEvent::of(step, cut)?,
+        ))
     }
 
     fn arrives(&self, packet: &Packet) -> bool {
@@ -409,14 +386,6 @@ impl Cluster {
 
     /// Has a node process an event, and the events that follow at once.
     fn happens(&mut self, node: NodeId, what: NodeEvent, observer: &mut dyn Observer) {
-        if let Some(transitions) = self.cached_transitions(node, &what) {
-            for (node_state, transition) in &*transitions {
-                self.node_states[node.index()] = node_state.clone();
-                self.make_known(node, transition, observer);
-            }
-            return;
-        }
-
         let (mut next, mut events) = (Some(what), 0);
         while let Some(what) = next {
             let node_state = &mut self.node_states[node.index()];
@@ -425,27 +394,6 @@ impl Cluster {
             next = what.then(node_state, self.fixed.sync, events);
             self.make_known(node, &transition, observer);
         }
-    }
-
-    /// Returns what a node does in response to an event, from the cache, if there is one.
-    fn cached_transitions(&self, node: NodeId, what: &NodeEvent) -> Option<Transitions> {
-        let known = self.fixed.known.as_ref()?;
-        let here = &self.node_states[node.index()];
-        let key = (here.plain_fingerprint(), what.fingerprint(node));
-        Some(known.transitions(key, || {
-            let mut transitions = Vec::new();
-            let mut node_state = here.clone();
-            let mut undergo = |what: &NodeEvent| {
-                let transition = node_state.change().undergo(what);
-                transitions.push((node_state.clone(), transition));
-                what.then(&node_state, self.fixed.sync, transitions.len())
-            };
-            let mut next = undergo(what);
-            while let Some(what) = next {
-                next = undergo(&what);
-            }
-            transitions.into()
-        }))
     }
 
     /// Puts the messages that a node sent on the network, and shows the node to the observer.

@@ -1,7 +1,6 @@
 //! The state of a node in a cluster: the node with its disk, and its timers.
 //!
-//! A cluster shares these states with its clones until one of them changes. A search clones a cluster for every step
-//! that it tries, and most steps change only one node.
+//! A cluster shares these states with its clones until one of them changes. Most steps change only one node.
 
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
@@ -15,7 +14,7 @@ use crate::contract::TimerRange;
 
 /// A node with its disk, and its timers.
 #[derive(Clone, Debug)]
-pub(super) struct NodeState {
+pub struct NodeState {
     pub(super) node: Box<dyn AnyNode>,
     /// The armed timers.
     pub(super) timers: SortedMap<AnyDatum, TimerState>,
@@ -80,7 +79,7 @@ impl Clone for HashedState {
 
 /// A state that clusters share. It is cloned before it is changed.
 #[derive(Clone, Debug)]
-pub(super) struct SharedState(Arc<HashedState>);
+pub struct SharedState(Arc<HashedState>);
 
 impl SharedState {
     /// Makes the state of a node that has not started.
@@ -102,12 +101,12 @@ impl SharedState {
     }
 
     /// Returns the fingerprint of the state without a renaming.
-    pub(super) fn plain_fingerprint(&self) -> u64 {
+    pub fn plain_fingerprint(&self) -> u64 {
         self.0.state.plain_fingerprint()
     }
 
     /// Returns the state with a simpler node that behaves the same, if there is one.
-    pub(super) fn settled(&self, quiet: bool) -> Option<&Self> {
+    pub fn settled(&self, quiet: bool) -> Option<&Self> {
         let known = &self.0.settled[usize::from(quiet)];
         let known = known.get_or_init(|| {
             let node_state = NodeState {

@@ -136,10 +136,6 @@ impl SharedPacket {
     pub(super) fn fingerprint(&self, renamings: &Renamings, which: usize) -> u64 {
         self.0.fingerprint(renamings, which)
     }
-
-    pub(super) fn plain_fingerprint(&self) -> u64 {
-        self.0.plain_fingerprint()
-    }
 }
 
 impl From<Packet> for SharedPacket {

@@ -1,13 +1,12 @@
 //! Transitions: what a node does in response to an event. That depends only on the node's own state, so a search
 //! computes it once: n2 grants its vote for term 1 in the same way, whatever n3 has done.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{Cause, MessageView, NodeId, fingerprint};
+use tribunal_histories::{Cause, MessageView};
 
-use super::node_state::{NodeState, SharedState, TimerState};
+use super::node_state::{NodeState, TimerState};
 use super::packet::SharedPacket;
+use super::step::Step;
 use crate::any::{Action, AnyDatum, AnyInput};
 use crate::contract::TimerRange;
 use crate::disk::CrashLoss;
@@ -16,9 +15,9 @@ use crate::disk::CrashLoss;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SyncMode {
-    /// At once. A crash loses writes only in the middle of a step ([`Step::CrashDuring`](super::Step::CrashDuring)).
+    /// At once. A crash loses writes only in the middle of a step ([`Step::CrashDuring`]).
     Immediate,
-    /// When [`Step::Sync`](super::Step::Sync) happens.
+    /// When [`Step::Sync`] happens.
     Explicit,
 }
 
@@ -58,15 +57,16 @@ impl NodeEvent {
         }
     }
 
-    /// Returns a fingerprint of the event.
-    pub(super) fn fingerprint(&self, node: NodeId) -> u64 {
-        match self {
-            Self::Boot => fingerprint(&(0_u8, node)),
-            Self::Deliver { packet, cut } => fingerprint(&(1_u8, packet.plain_fingerprint(), cut)),
-            Self::Fire { timer, choice, cut } => fingerprint(&(2_u8, node, timer, choice, cut)),
-            Self::Sync(writes) => fingerprint(&(3_u8, node, writes)),
-            Self::Crash(loss) => fingerprint(&(4_u8, node, loss)),
-        }
+    /// Returns what a simple step means for its node.
+    pub(super) fn of(step: &Step, cut: Option<usize>) -> Option<Self> {
+        Some(match step.clone() {
+            Step::Deliver(packet) => Self::Deliver { packet, cut },
+            Step::Fire { timer, choice, .. } => Self::Fire { timer, choice, cut },
+            Step::Sync { writes, .. } => Self::Sync(writes.into()),
+            Step::Crash { loss, .. } => Self::Crash(loss),
+            Step::Restart { .. } => Self::Boot,
+            _ => return None,
+        })
     }
 
     /// Returns the event that follows at once: the sync of new writes, if writes reach the disk immediately.
@@ -93,21 +93,20 @@ impl NodeEvent {
 
 /// What a node did in response to an event, besides changing its own state.
 #[derive(Debug)]
-pub(super) struct Transition {
-    pub(super) cause: Cause,
+pub struct Transition {
+    /// The cause that properties see.
+    pub cause: Cause,
     /// The messages that it sent, as properties see them.
-    pub(super) sent: Vec<MessageView>,
-    pub(super) packets: Vec<SharedPacket>,
+    pub sent: Vec<MessageView>,
+    /// The packets that it sent.
+    pub packets: Vec<SharedPacket>,
     /// The timers that it armed.
     pub(super) armed: Vec<(AnyDatum, TimerRange)>,
     /// The probes that it hit.
-    pub(super) notes: Vec<&'static str>,
+    pub notes: Vec<&'static str>,
     /// How many effects its step had. A crash can come after each of them.
-    pub(super) effects: usize,
+    pub effects: usize,
 }
-
-/// A transition and the state after it. There are several if one event led to another.
-pub(super) type Transitions = Arc<[(SharedState, Transition)]>;
 
 impl NodeState {
     /// Has the node process an event.

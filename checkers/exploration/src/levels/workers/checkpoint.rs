@@ -13,11 +13,11 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::route::Route;
 use crate::levels::files::{BLOCK, Extent, NumberFile, check_writable};
 use crate::levels::store::{
     DAMAGED, Identity, MANIFEST, NOT_RESUMED, lock_folder, read_manifest, write_manifest,
 };
+use crate::route::Route;
 
 const SLOTS: [&str; 2] = ["even", "odd"];
 const VISITED: &str = "visited";

@@ -16,7 +16,6 @@ mod checkpoint;
 mod connection;
 mod dataflow;
 mod mesh;
-mod route;
 mod tally;
 mod worker;
 
@@ -36,7 +35,6 @@ use crate::shard::ShardSummary;
 use checkpoint::Checkpoints;
 use dataflow::{Abort, Network};
 use mesh::MeshError;
-use route::Rebuilder;
 use tally::Tally;
 use worker::{Task, Worker};
 
@@ -61,7 +59,7 @@ pub(crate) fn search(
 
     let task = Task {
         search,
-        start: &search.start(),
+        start: search.start().fingerprint,
         workers,
         threads: threads.max(1),
         progress: &Mutex::default(),
@@ -134,7 +132,7 @@ fn conclude(task: Task<'_>, tallies: &[Tally], identity: &Identity) -> (Found, S
     tally::apply(tallies, search);
 
     let violation = tallies.iter().filter_map(|it| it.violation.as_ref()).min();
-    let path = violation.map(|(_, route)| Rebuilder::new(search, task.start).path(route));
+    let path = violation.map(|(_, route)| route);
     let problem = tallies.iter().find_map(|it| it.problem.clone());
     let cut = problem
         .map(Cut::Stopped)

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use serde::{Deserialize, Serialize};
 
-use super::route::Route;
+use crate::route::Route;
 use crate::search::Search;
 
 /// The ranges of a level that each worker gets. Neighbouring routes are cheap to rebuild together, but the cost of a
@@ -20,9 +20,10 @@ pub(super) struct Tally {
     pub(super) owned: u64,
     pub(super) generated: u64,
     pub(super) sent_bytes: u64,
-    /// The worker's values of [`Search::counters`], and of the masks of its coverage.
+    /// The worker's values of [`Search::counters`], of the masks of its coverage, and of its peaks.
     pub(super) counters: Vec<u64>,
     pub(super) masks: Vec<u64>,
+    pub(super) peaks: Vec<u64>,
     /// The number of states that it owns in the next level, and a random sample of them.
     pub(super) queued: u64,
     pub(super) sample: Vec<Route>,
@@ -36,6 +37,12 @@ pub(super) struct Tally {
 pub(super) fn apply(tallies: &[Tally], search: &Search) {
     for (index, counter) in search.counters().into_iter().enumerate() {
         counter.store(tallies.iter().map(|it| it.counters[index]).sum(), Relaxed);
+    }
+    for (index, peak) in search.peaks.all().enumerate() {
+        peak.store(
+            tallies.iter().fold(0, |most, it| it.peaks[index].max(most)),
+            Relaxed,
+        );
     }
     for (index, mask) in search.coverage.masks().into_iter().enumerate() {
         mask.store(

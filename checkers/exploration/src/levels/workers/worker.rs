@@ -10,14 +10,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::checkpoint::Checkpoints;
 use super::dataflow::{Abort, Channel, Network};
-use super::route::{Rebuilder, Route};
 use super::tally::{self, SAMPLE, Tally};
 use crate::Progress;
 use crate::found::Cut;
 use crate::levels::{joined, locked};
 use crate::options::Workers;
+use crate::route::Route;
 use crate::search::Search;
-use crate::state::SearchState;
+use crate::stepper::Stepper;
 
 /// The states that a thread visits before the worker sends and receives again.
 const BATCH: usize = 512;
@@ -40,7 +40,8 @@ struct Visited {
 #[derive(Clone, Copy)]
 pub(super) struct Task<'a> {
     pub(super) search: &'a Search,
-    pub(super) start: &'a SearchState,
+    /// The fingerprint of the first state.
+    pub(super) start: u64,
     pub(super) workers: &'a Workers,
     pub(super) threads: usize,
     /// The progress of all workers, as of the last level.
@@ -121,8 +122,8 @@ impl Worker {
     fn begin(&mut self, task: Task<'_>, level: Option<u64>) -> Result<(), Abort> {
         let restored = self.checkpoints.as_mut().map(|it| it.restore(level));
         let Some(restored) = restored.transpose()?.flatten() else {
-            if task.owner(task.start.fingerprint()) == task.workers.index {
-                self.own(task.start.fingerprint());
+            if task.owner(task.start) == task.workers.index {
+                self.own(task.start);
                 self.frontier.push(Route::default());
                 self.generated = 1;
             }
@@ -222,6 +223,7 @@ impl Worker {
             sent_bytes: network.traffic.sent_bytes.load(Relaxed),
             counters: values(search.counters()),
             masks: values(search.coverage.masks()),
+            peaks: values(search.peaks.all()),
             queued: next.len() as u64,
             sample: next
                 .iter()
@@ -238,7 +240,7 @@ impl Worker {
         Progress {
             distinct: total(|it| it.owned),
             generated: total(|it| it.generated),
-            depth: self.level as usize + 1,
+            depth: task.search.depth(self.level as usize + 1),
             frontier: total(|it| it.queued),
             cpu: task.search.cost.spent(),
         }
@@ -255,16 +257,21 @@ impl Task<'_> {
             .counters()
             .into_iter()
             .chain(self.search.coverage.masks())
+            .chain(self.search.peaks.all())
     }
 
     /// Visits some routes on all threads. The results are in the order of the routes.
     fn visit_in_parallel(&self, routes: &[Route], sent: &FxHashSet<u64>) -> Vec<Visited> {
         let mut parts = routes.chunks(routes.len().div_ceil(self.threads));
         let first = parts.next().unwrap_or_default();
+        let visit = |part| {
+            self.search
+                .with_stepper(|stepper| Self::visit(stepper, part, sent))
+        };
 
         thread::scope(|scope| {
-            let others = Vec::from_iter(parts.map(|part| scope.spawn(|| self.visit(part, sent))));
-            let first = self.visit(first, sent);
+            let others = Vec::from_iter(parts.map(|part| scope.spawn(move || visit(part))));
+            let first = visit(first);
             [first]
                 .into_iter()
                 .chain(others.into_iter().map(joined))
@@ -272,21 +279,21 @@ impl Task<'_> {
         })
     }
 
-    fn visit(&self, routes: &[Route], sent: &FxHashSet<u64>) -> Visited {
-        let mut rebuilder = Rebuilder::new(self.search, self.start);
+    fn visit(stepper: &mut Stepper<'_>, routes: &[Route], sent: &FxHashSet<u64>) -> Visited {
         let mut visited = Visited::default();
         let mut actions = Vec::new();
 
         for route in routes {
+            stepper.make_room();
+            let state = stepper.state_at(route.actions());
             // Liveness is expensive, so it is checked here, once for each distinct state.
-            let state = rebuilder.state(route);
-            if !self.search.is_nothing_wrong(&state) {
+            if stepper.violation(&state).is_some() {
                 visited.violations.push((state.depth.into(), route.clone()));
             }
 
-            self.search.actions(&state, &mut actions);
+            stepper.visit(&state, &mut actions);
             for (number, action) in actions.drain(..).enumerate() {
-                let Some(next) = self.search.next_state(&state, &action) else {
+                let Some(next) = stepper.next_state(&state, &action) else {
                     continue;
                 };
                 visited.generated += 1;
@@ -295,10 +302,10 @@ impl Task<'_> {
                         .violations
                         .push((next.depth.into(), route.then(number)));
                 }
-                if !sent.contains(&next.fingerprint()) {
+                if !sent.contains(&next.fingerprint) {
                     visited
                         .successors
-                        .push((next.fingerprint(), route.then(number)));
+                        .push((next.fingerprint, route.then(number)));
                 }
             }
         }

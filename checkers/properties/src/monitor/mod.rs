@@ -1,5 +1,8 @@
 //! Shows every observation of a run to a set of properties, and keeps the first violation.
 
+#[doc(hidden)]
+pub mod table;
+
 use std::hash::{BuildHasher, Hasher};
 use std::sync::{Arc, OnceLock};
 
@@ -7,7 +10,7 @@ use foldhash::quality::FixedState;
 use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{Cause, Fingerprints, Observation, Renamings};
 
-use super::context::{Ghost, StepContext};
+use super::context::{Ghost, PreviousView, StepContext};
 use super::events::{EventChecker, Origin};
 use super::{Property, PropertyInfo, Violation, properties_for};
 
@@ -26,8 +29,6 @@ struct SharedProperty {
     info: &'static PropertyInfo,
     /// The property, with the fingerprints of its memory that were asked for so far.
     property: Arc<Remembered>,
-    /// The memory that the clones share, while this monitor has its own: see [`Monitor::share`].
-    shared: Option<Arc<Remembered>>,
     exercised: u64,
 }
 
@@ -73,17 +74,8 @@ impl SharedProperty {
 
         let mut changed = self.property.property.clone_boxed();
         let result = changed.observe(context);
-        let own = Arc::new(Remembered::new(changed));
-        self.shared = Some(std::mem::replace(&mut self.property, own));
+        self.property = Arc::new(Remembered::new(changed));
         result
-    }
-
-    fn share(&mut self) {
-        if let Some(shared) = self.shared.take()
-            && self.property.property.equals(&*shared.property)
-        {
-            self.property = shared;
-        }
     }
 }
 
@@ -94,6 +86,8 @@ impl SharedProperty {
 #[derive(Clone, Debug, Default)]
 pub struct Monitor {
     ghost: Ghost,
+    /// For each node, what it showed last. That is also what it shows now, so the fingerprint leaves it out.
+    views: Vec<Arc<PreviousView>>,
     watched: Vec<SharedProperty>,
     /// Judges protocol events, if the nodes report any.
     events: Option<Arc<EventChecker>>,
@@ -107,7 +101,6 @@ impl Monitor {
         let watch = |info: &&'static PropertyInfo| SharedProperty {
             info,
             property: Arc::new(Remembered::new((info.watch)())),
-            shared: None,
             exercised: 0,
         };
         Self {
@@ -128,7 +121,12 @@ impl Monitor {
             return;
         }
         self.observations += 1;
-        let context = self.ghost.context(observation);
+        let nodes = observation.logs.nodes().max(observation.node.index() + 1);
+        if self.views.len() < nodes {
+            self.views.resize_with(nodes, Arc::default);
+        }
+
+        let context = self.ghost.context(observation, &self.views, None);
         for watched in &mut self.watched {
             match watched.observe(&context) {
                 Ok(tested) => watched.exercised += u64::from(tested),
@@ -139,7 +137,9 @@ impl Monitor {
             }
         }
         let kept = context.kept;
-        self.ghost.remember(observation, kept);
+        let view = &mut self.views[observation.node.index()];
+        self.ghost.remember(observation, view);
+        PreviousView::update(view, observation, kept);
 
         self.observe_emitted(observation);
     }
@@ -211,11 +211,14 @@ impl Monitor {
         }
     }
 
-    /// Shares memory again with the monitor that this one was cloned from, for the properties that still remember the
-    /// same. That saves memory and fingerprints. The comparisons cost something too, so call it only after several
-    /// observations.
-    pub fn share(&mut self) {
-        self.watched.iter_mut().for_each(SharedProperty::share);
+    /// Does nothing.
+    #[deprecated(note = "a search stores each memory once, in its own tables")]
+    pub fn share(&mut self) {}
+
+    /// Returns what each node showed last.
+    #[doc(hidden)]
+    pub fn views(&self) -> &[Arc<PreviousView>] {
+        &self.views
     }
 
     /// Returns a number that is the same for monitors that will judge everything that follows in the same way. It is
