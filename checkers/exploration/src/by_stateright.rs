@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 use std::hash::{Hash, Hasher};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use stateright::{Checker, HasDiscoveries, Model, Property};
@@ -32,6 +32,8 @@ const NOTHING_WRONG: &str = "nothing wrong";
 struct Checked {
     search: Search,
     waiting_max: usize,
+    /// stateright does not get all repeated states, so it cannot count them.
+    generated: AtomicU64,
     /// True if the search was stopped because too many states waited.
     is_too_wide: AtomicBool,
     counterexample: OnceLock<Route>,
@@ -117,17 +119,17 @@ impl Model for Checked {
 
         search.with_stepper(|stepper| {
             stepper.make_room();
-            let (state, route) = (queued.known_to(stepper), Arc::new(queued.route()));
-            let mut actions = Vec::new();
-            stepper.visit(&state, &mut actions);
-
-            for (number, action) in actions.iter().enumerate() {
-                successors.extend(stepper.next_state(&state, action).map(|next| Queued {
+            let (state, mut route) = (queued.known_to(stepper), None);
+            let generated = stepper.expand(&state, |_, number, next| {
+                let route = route.get_or_insert_with(|| Arc::new(queued.route()));
+                successors.push(Queued {
                     state: next.clone(),
-                    origin: Some((Arc::clone(&route), number)),
+                    origin: Some((Arc::clone(route), number)),
                     alive: Arc::clone(&queued.alive),
-                }));
-            }
+                });
+                true
+            });
+            self.generated.fetch_add(generated, Ordering::Relaxed);
         });
     }
 
@@ -154,6 +156,7 @@ pub(super) fn search(
         } else {
             usize::MAX
         },
+        generated: AtomicU64::new(1),
         is_too_wide: AtomicBool::new(false),
         counterexample: OnceLock::new(),
     };
@@ -219,7 +222,10 @@ fn finish(
 }
 
 fn measure(checker: &impl Checker<Checked>) -> Progress {
-    let (distinct, generated) = (checker.unique_state_count(), checker.state_count());
+    let (distinct, generated) = (
+        checker.unique_state_count(),
+        checker.model().generated.load(Ordering::Relaxed) as usize,
+    );
     let search = &checker.model().search;
     search.progress(distinct, generated, checker.max_depth())
 }

@@ -62,6 +62,7 @@ mod levels;
 mod options;
 mod peaks;
 mod reached;
+mod recent;
 mod recovery;
 mod route;
 mod runner;

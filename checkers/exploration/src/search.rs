@@ -27,13 +27,15 @@ use super::peaks::Peaks;
 use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::ActionRunner;
 use super::snapshot::Snapshot;
-use super::tables::cluster::RENAMINGS_MAX;
 use super::tables::histories::Seen;
 use super::trace_bounds::TraceBounds;
 use super::workspace::Workspaces;
 use tribunal_checkers::explore::Progress;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 use tribunal_checkers::{Answer, CheckRequest, check_history};
+
+/// The most renamings that are tried for a state. More would cost more time than the merged states save.
+const RENAMINGS_MAX: usize = 24;
 
 /// The operation that reads a node's own state.
 pub(super) const LOCAL_READ: &str = "local-read";

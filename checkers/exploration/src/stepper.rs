@@ -142,6 +142,37 @@ impl Stepper<'_> {
         self.add_actions(state, actions);
     }
 
+    /// Visits a state, and calls `found` with the number of each action and the state after it, until that returns false. It
+    /// may skip states that it has passed to an earlier call. Returns the number of successors, including those.
+    pub(super) fn expand(
+        &mut self,
+        state: &SearchState,
+        mut found: impl FnMut(&Self, usize, &SearchState) -> bool,
+    ) -> u64 {
+        let (mut actions, mut generated) = (self.empty_actions(), 0);
+        self.visit(state, &mut actions);
+
+        for (number, action) in actions.iter().enumerate() {
+            let Some(fingerprint) = self.next_state(state, action).map(|it| it.fingerprint) else {
+                continue;
+            };
+            generated += 1;
+            if self.tables.scratch.recent.insert(fingerprint)
+                && !found(self, number, &self.tables.scratch.next)
+            {
+                break;
+            }
+        }
+        self.tables.scratch.actions.push(actions);
+        generated
+    }
+
+    fn empty_actions(&mut self) -> Vec<PackedAction> {
+        let mut actions = self.tables.scratch.actions.pop().unwrap_or_default();
+        actions.clear();
+        actions
+    }
+
     /// Rebuilds the state after the actions with these numbers, from the nearest ancestor of the one that was rebuilt last.
     pub(super) fn state_at(&mut self, route: impl IntoIterator<Item = usize>) -> SearchState {
         let (mut ancestors, mut depth) = (std::mem::take(&mut self.tables.ancestors), 0);
@@ -150,10 +181,11 @@ impl Stepper<'_> {
                 Some(ancestor) if ancestor.taken == taken => {}
                 Some(ancestor) => {
                     ancestor.taken = taken;
-                    ancestors.truncate(depth + 1);
+                    let unused = ancestors.drain(depth + 1..).map(|it| it.actions);
+                    self.tables.scratch.actions.extend(unused);
                 }
                 None => {
-                    let (state, mut actions) = (self.state_after(&ancestors), Vec::new());
+                    let (state, mut actions) = (self.state_after(&ancestors), self.empty_actions());
                     self.add_actions(&state, &mut actions);
                     ancestors.push(Ancestor {
                         state,

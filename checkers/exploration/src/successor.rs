@@ -31,7 +31,55 @@ impl Stepper<'_> {
         state: &SearchState,
         action: &PackedAction,
     ) -> Option<&SearchState> {
+        if self.skip_ignored(state, action) {
+            return None;
+        }
         self.take(state, action, true)
+    }
+
+    /// Counts a delivery that is plainly [needless](Self::is_needless) without copying the state, and returns whether it is
+    /// one. Half of the deliveries in a search of single packets are.
+    fn skip_ignored(&mut self, state: &SearchState, action: &PackedAction) -> bool {
+        let (
+            search,
+            Workspace {
+                cluster,
+                judgements,
+                scratch,
+                ..
+            },
+        ) = (self.search, &mut *self.tables);
+        // The first state is not settled, so any action may change it.
+        let may_skip = search.reductions.moot
+            && !search.budget.in_order
+            && !search.runner.has_exchanges()
+            && state.depth > 0;
+        let Some(edge) = may_skip
+            .then(|| cluster.ignoring_edge(&state.cluster, action.step))
+            .flatten()
+        else {
+            return false;
+        };
+
+        let situation = Situation {
+            monitor: state.monitor,
+            before: &state.cluster.nodes,
+            edge,
+        };
+        let judgement = judgements.judge(situation, &cluster.nodes, &cluster.config);
+        let outcome = &mut judgements.outcomes[judgement.outcome];
+        if judgement.monitor != state.monitor
+            || outcome.violated.is_some()
+            || !outcome.events.is_empty()
+        {
+            return false;
+        }
+
+        scratch.count(judgement.outcome, outcome);
+        self.step_counts
+            .count(action, &cluster.steps[action.step].step);
+        search.coverage.see_probes(cluster.nodes.edges[edge].probes);
+        true
     }
 
     /// Carries out an action on a copy of the cluster, without the checkers.
@@ -78,7 +126,10 @@ impl Stepper<'_> {
         if self.is_beyond_term() {
             return None;
         }
-        if search.reductions.moot {
+        // Where answers arrive at once, only those from before the search can be in flight.
+        let may_have_answers =
+            !search.runner.absorbs_clients || !self.tables.start.cluster.packets.is_empty();
+        if search.reductions.moot && may_have_answers {
             self.tables.cluster.drop_late_answers();
         }
         if search.reductions.inert {
@@ -159,10 +210,7 @@ impl Stepper<'_> {
         scratch.nodes[edge.node.index()] = edge.to;
 
         if counts {
-            if outcome.unreported == 0 {
-                scratch.unreported.push(judgement.outcome);
-            }
-            outcome.unreported += 1;
+            scratch.count(judgement.outcome, outcome);
             outcome
                 .events
                 .iter()

@@ -11,6 +11,7 @@ use tribunal_histories::{NodeId, fingerprint};
 use tribunal_protocols::Step;
 
 use super::exchange::Buffers;
+use super::recent::RecentStates;
 use super::state::{PackedAction, SearchState};
 use super::statistics::TableSizes;
 use super::tables::cluster::ClusterTables;
@@ -25,7 +26,7 @@ use super::trace_bounds::BoundsUsed;
 const MEMORY_DIVISOR: usize = 4;
 
 /// The least memory for the tables of a thread. Tests empty them often.
-const BYTES_MIN: usize = if cfg!(test) { 256 << 10 } else { 2 << 20 };
+const BYTES_MIN: usize = if cfg!(test) { 1 << 20 } else { 2 << 20 };
 
 thread_local! {
     /// The slot that this thread had last. Its states refer to those tables.
@@ -49,11 +50,25 @@ pub(super) struct Workspace {
 pub(super) struct Scratch {
     pub(super) exchange: Buffers<StepId>,
     pub(super) steps: Vec<StepId>,
+    /// Lists of actions that are not in use.
+    pub(super) actions: Vec<Vec<PackedAction>>,
+    pub(super) recent: RecentStates,
     pub(super) nodes: Vec<NodeStateId>,
     /// The outcomes with occurrences that are not in the search's totals yet.
     pub(super) unreported: Vec<Id<Outcome>>,
     /// The result of the last action.
     pub(super) next: SearchState,
+}
+
+impl Scratch {
+    /// Counts an occurrence of an outcome.
+    #[inline]
+    pub(super) fn count(&mut self, id: Id<Outcome>, outcome: &mut Outcome) {
+        if outcome.unreported == 0 {
+            self.unreported.push(id);
+        }
+        outcome.unreported += 1;
+    }
 }
 
 /// A state on a route.

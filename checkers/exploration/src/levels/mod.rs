@@ -11,7 +11,7 @@
 //!
 //! To visit `c`, a thread takes the actions from the start again, and keeps the path `start a c`. For `d` it takes one
 //! action from `a`, and for `e` two from the start. A level is sorted by parents, so most states cost one action. The
-//! states of a narrow level are kept, which saves that action.
+//! first states of each level are kept, which saves that action.
 //!
 //! States are visited in batches, which end with their level, when memory is full, or when a checkpoint is due. A new
 //! state is compared with those in memory at once, and with those on [disk](store) after its batch, in one sorted pass
@@ -53,9 +53,8 @@ use visitor::Visitor;
 /// The number of states that a thread takes at a time.
 const CHUNK: u64 = 128;
 
-/// The children of a level are kept if the search has this much memory for each of its states. A child takes about 200
-/// bytes. Tests have levels of both kinds.
-const NARROW_BYTES: usize = if cfg!(test) { 32 << 20 } else { 32 << 10 };
+/// A level keeps one state for so many bytes of the search's memory. A state takes about 200. Tests keep only a few.
+const BYTES_PER_KEPT: usize = if cfg!(test) { 32 << 20 } else { 8 << 10 };
 
 /// The fingerprints are split, so that threads rarely wait for each other, and a table that grows is small.
 const TABLES: usize = 256;
@@ -71,7 +70,7 @@ const SPLIT_STATES: u64 = 16;
 struct Children {
     /// Their links and fingerprints.
     links: Vec<(Link, u64)>,
-    /// The state of each link, if the level above is narrow. Otherwise none.
+    /// The state of each link, or none.
     kept: Kept,
 }
 
@@ -422,6 +421,7 @@ impl<'a> Shared<'a> {
 
         // The kept states of this level, and those of the next one.
         let (mut kept, mut next_kept) = (Kept::new(), Kept::new());
+        let mut first_kept = 0;
         while !self.is_abandoned() && !self.must_end() {
             if queue.at.next == queue.at.end {
                 let states = queue.at.next_level..queue.store.len();
@@ -431,18 +431,19 @@ impl<'a> Shared<'a> {
                 }
                 self.begin_level(queue);
                 kept = std::mem::take(&mut next_kept);
-                // Some are missing if the level above was begun before a checkpoint.
-                if kept.len() as u64 != states.end - states.start {
-                    kept.clear();
-                }
+                first_kept = states.start;
             }
             self.depth.store(queue.at.level + 1, Relaxed);
 
             // All shards must number the states alike until they have divided them.
             let is_common = self.options.shard.is_some() && queue.at.split_level == 0;
-            let batch = self.visit_batch(queue, &kept, if is_common { 1 } else { threads })?;
+            let batch = self.visit_batch(
+                queue,
+                (first_kept, &kept),
+                if is_common { 1 } else { threads },
+            )?;
             let must_save = self.must_save(queue);
-            self.add_new(batch, &mut queue.store, &mut next_kept)?;
+            self.add_new(batch, queue, &mut next_kept)?;
             if must_save && !self.is_abandoned() {
                 self.save(queue)?;
             }
@@ -469,17 +470,16 @@ impl<'a> Shared<'a> {
         }
     }
 
-    /// Visits some states of the current level. Returns what each chunk of them leads to. `kept` is empty, or has all
-    /// states of the level.
+    /// Visits some states of the current level. Returns what each chunk of them leads to. `kept` has the states from
+    /// number `first_kept` on.
     fn visit_batch(
         &self,
         queue: &mut Queue,
-        kept: &[SearchState],
+        (first_kept, kept): (u64, &[SearchState]),
         threads: usize,
     ) -> io::Result<Vec<Children>> {
         let at = queue.at;
-        let first_kept = at.next_level - kept.len() as u64;
-        let keeps = at.end - at.next <= (self.search.memory_bytes / NARROW_BYTES) as u64;
+        let kept_end = at.next_level + (self.search.memory_bytes / BYTES_PER_KEPT) as u64;
         // Otherwise chunks must be finished, because the search may go on from here.
         let is_in_memory = queue.store.saved() == 0 && !queue.store.has_checkpoints();
         let chunks = Mutex::new(Vec::new());
@@ -496,14 +496,13 @@ impl<'a> Shared<'a> {
                 taken.push(Children::default());
                 drop(taken);
 
+                let keeps = self.distinct.load(Relaxed) < kept_end;
                 let mut children = Children::default();
                 for index in first..at.end.min(first + CHUNK) {
                     if self.is_abandoned() || is_in_memory && self.is_full() {
                         break;
                     }
-                    let state = index
-                        .checked_sub(first_kept)
-                        .map(|place| &kept[place as usize]);
+                    let state = kept.get((index - first_kept) as usize);
                     visitor.visit(stepper, index, state, keeps, &mut children)?;
                 }
                 locked(&chunks)[chunk] = children;
@@ -523,7 +522,8 @@ impl<'a> Shared<'a> {
     }
 
     /// Adds the states of a batch that are not on disk.
-    fn add_new(&self, batch: Vec<Children>, store: &mut Store, kept: &mut Kept) -> io::Result<()> {
+    fn add_new(&self, batch: Vec<Children>, queue: &mut Queue, kept: &mut Kept) -> io::Result<()> {
+        let store = &mut queue.store;
         let has_saved = store.saved() > 0;
         if has_saved {
             let links = batch.iter().flat_map(|chunk| &chunk.links);
@@ -540,8 +540,9 @@ impl<'a> Shared<'a> {
             for (link, fingerprint) in chunk.links {
                 let state = states.next();
                 if !has_saved || self.table(fingerprint).contains(&fingerprint) {
+                    let has_no_gap = queue.at.next_level + kept.len() as u64 == store.len();
+                    kept.extend(state.filter(|_| has_no_gap));
                     store.new_links.push(link);
-                    kept.extend(state);
                 }
             }
         }

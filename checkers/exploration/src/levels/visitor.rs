@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::store::{Link, Store, Window};
 use super::{Children, Shared};
-use crate::state::{PackedAction, SearchState};
+use crate::state::SearchState;
 use crate::stepper::Stepper;
 
 /// One level of the last route that was looked up.
@@ -24,7 +24,6 @@ pub(super) struct Visitor<'a> {
     store: &'a Store,
     /// For each level from 1 to this one.
     hops: Vec<Hop>,
-    actions: Vec<PackedAction>,
 }
 
 impl<'a> Visitor<'a> {
@@ -33,7 +32,6 @@ impl<'a> Visitor<'a> {
             shared,
             store,
             hops: (0..level).map(|_| Hop::default()).collect(),
-            actions: Vec::new(),
         }
     }
 
@@ -54,31 +52,24 @@ impl<'a> Visitor<'a> {
             rebuilt = stepper.state_at(self.route(index)?);
             &rebuilt
         };
-        self.actions.clear();
-        stepper.visit(state, &mut self.actions);
 
-        let mut generated = 0;
-        for (number, action) in self.actions.iter().enumerate() {
-            let Some(next) = stepper.next_state(state, action) else {
-                continue;
-            };
-            generated += 1;
-            if !self.shared.insert(next.fingerprint) {
-                continue;
+        let mut violating = None;
+        let generated = stepper.expand(state, |stepper, number, next| {
+            if self.shared.insert(next.fingerprint) {
+                violating = stepper.violation(next).map(|_| number);
+                children
+                    .links
+                    .push((Link::new(index, number), next.fingerprint));
+                children.kept.extend(keeps.then(|| next.clone()));
             }
-
-            let next = &stepper.tables.scratch.next;
-            if stepper.violation(next).is_some() {
-                let route = self.route(index)?.chain([number]).collect();
-                self.shared.counterexample.get_or_init(|| route);
-                break;
-            }
-            children
-                .links
-                .push((Link::new(index, number), next.fingerprint));
-            children.kept.extend(keeps.then(|| next.clone()));
-        }
+            violating.is_none()
+        });
         self.shared.generated.fetch_add(generated, Relaxed);
+
+        if let Some(number) = violating {
+            let route = self.route(index)?.chain([number]).collect();
+            self.shared.counterexample.get_or_init(|| route);
+        }
         Ok(())
     }
 

@@ -10,12 +10,9 @@ use tribunal_protocols::{ClientId, Cluster, Step};
 use super::environments::{ChangeId, Environment, EnvironmentId, Environments};
 use super::nodes::{Edge, EdgeId, NodeEntry, NodeStateId, Nodes};
 use super::steps::{StepId, Steps};
-use super::table::TableConfig;
+use super::table::{Lanes, TableConfig};
 use crate::exchange::Medium;
 use crate::runner::{Header, is_late_answer};
-
-/// The most renamings that are tried for a state. More would cost more time than the merged states save.
-pub(crate) const RENAMINGS_MAX: usize = 24;
 
 /// A cluster whose parts are in [`ClusterTables`].
 #[derive(Clone, Default)]
@@ -125,9 +122,8 @@ impl ClusterTables {
     }
 
     #[inline]
-    fn link(&self, packet: StepId) -> (Address, Address) {
-        let header = self.steps[packet].header();
-        (header.from, header.to)
+    fn link(&self, packet: StepId) -> u128 {
+        self.steps[packet].link
     }
 
     /// Groups the packets in flight so that only the first of each group can arrive next: by link if links keep their
@@ -144,7 +140,12 @@ impl ClusterTables {
     /// Returns whether a packet's receiver is up, and its link is whole.
     #[inline]
     pub(crate) fn arrives(&self, cluster: &PackedCluster, packet: StepId) -> bool {
-        let (from, Address::Node(to)) = self.link(packet) else {
+        let Header {
+            from,
+            to: Address::Node(to),
+            ..
+        } = *self.steps[packet].header()
+        else {
             return true;
         };
         let environment = self.environment(cluster);
@@ -172,6 +173,19 @@ impl ClusterTables {
         Some((&self.nodes.edges[edge], &self.steps))
     }
 
+    /// Returns the edge of an enabled step, if that is known to deliver a packet which its node ignores.
+    #[inline]
+    pub(crate) fn ignoring_edge(&self, cluster: &PackedCluster, step: StepId) -> Option<EdgeId> {
+        let entry = &self.steps[step];
+        let node = entry
+            .node
+            .filter(|_| matches!(entry.step, Step::Deliver(_)))?;
+        let from = cluster.nodes[node.index()];
+        let id = self.nodes.edges.find(&(from, step))?;
+        let edge = &self.nodes.edges[id];
+        (edge.to == from && edge.sent.is_empty()).then_some(id)
+    }
+
     /// Returns the position of a packet that is in flight and waits for no other.
     #[inline]
     fn position(&self, packet: StepId) -> Option<usize> {
@@ -183,14 +197,21 @@ impl ClusterTables {
     }
 
     fn put(&mut self, packet: StepId) {
-        let link = self.link(packet);
-        let index = self.current.packets.partition_point(|other| {
-            let order = self.link(*other).cmp(&link);
-            let is_earlier =
-                || self.steps[*other].packet().body <= self.steps[packet].packet().body;
-            order.is_lt() || order.is_eq() && (self.config.in_order || is_earlier())
-        });
-        self.current.packets.insert(index, packet);
+        let (entry, packets) = (&self.steps[packet], &mut self.current.packets);
+        let is_later = |other: StepId| {
+            let other = &self.steps[other];
+            other.link > entry.link
+                || other.link == entry.link
+                    && !self.config.in_order
+                    && other.packet().body > entry.packet().body
+        };
+
+        let mut index = packets.len();
+        packets.push(packet);
+        while index > 0 && is_later(packets[index - 1]) {
+            packets.swap(index - 1, index);
+            index -= 1;
+        }
     }
 
     /// Drops answers to operations that have ended: their client ignores them.
@@ -242,30 +263,35 @@ impl ClusterTables {
     /// In one state n1 leads and n2 follows, in another it is the reverse. Renaming n1 and n2 gives each the other's sum of
     /// parts, so the least sum is the same for both.
     #[inline]
-    pub(crate) fn canonical_fingerprint(&self, monitor: &[u64]) -> u64 {
-        let mut sums = [0_u64; RENAMINGS_MAX];
-        let sums = &mut sums[..monitor.len()];
-        let mut add = |part: &[u64], position: usize| {
-            for (sum, hash) in sums.iter_mut().zip(part) {
-                *sum = sum.wrapping_add(if position == 0 {
-                    *hash
-                } else {
-                    fingerprint(&(hash, position))
-                });
-            }
-        };
+    pub(crate) fn canonical_fingerprint(&self, monitor: &[Lanes]) -> u64 {
+        let mut least = u64::MAX;
+        for (block, mut sums) in monitor.iter().copied().enumerate() {
+            let mut add = |part: &Lanes| {
+                for (sum, hash) in sums.iter_mut().zip(part) {
+                    *sum = sum.wrapping_add(*hash);
+                }
+            };
 
-        add(monitor, 0);
-        add(&self.environment(&self.current).fingerprints, 0);
-        for entry in self.nodes_of(&self.current) {
-            add(entry.fingerprints(&self.config), 0);
-        }
-        for queue in self.queues(&self.current) {
-            for (position, packet) in queue.iter().enumerate() {
-                add(&self.steps[*packet].fingerprints, position);
+            add(&self.environment(&self.current).fingerprints[block]);
+            for entry in self.nodes_of(&self.current) {
+                add(&entry.fingerprints(&self.config)[block]);
             }
+            if self.config.in_order {
+                for (position, packet) in self
+                    .queues(&self.current)
+                    .flat_map(|it| it.iter().enumerate())
+                {
+                    add(&self.steps[*packet].fingerprints[block]
+                        .map(|hash| fingerprint(&(hash, position))));
+                }
+            } else {
+                for packet in &self.current.packets {
+                    add(&self.steps[*packet].fingerprints[block]);
+                }
+            }
+            least = sums.into_iter().fold(least, u64::min);
         }
-        sums.iter().copied().fold(u64::MAX, u64::min)
+        least
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -4,7 +4,7 @@ use tribunal_histories::{EventRecord, Unordered};
 use tribunal_protocols::{Cluster, Step};
 
 use super::steps::{StepId, Steps};
-use super::table::{Id, Table, TableConfig};
+use super::table::{Id, Lanes, Table, TableConfig};
 
 /// The estimated heap size of an entry.
 const ENTRY_BYTES: usize = 512;
@@ -16,7 +16,7 @@ pub(crate) struct Environment {
     /// A cluster without packets, whose nodes are those of the first state.
     pub(crate) cluster: Cluster,
     pub(crate) has_cut: bool,
-    pub(super) fingerprints: Box<[u64]>,
+    pub(super) fingerprints: Box<[Lanes]>,
 }
 
 /// The result of a step in which no node takes part.

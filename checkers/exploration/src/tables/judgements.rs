@@ -19,7 +19,7 @@ use tribunal_histories::{InputView, LogView, Logs, NodeId, Observation, RuleChec
 use tribunal_protocols::any::AnyNode;
 
 use super::nodes::{EdgeId, Moment, NodeStateId, Nodes};
-use super::table::{Id, Table, TableConfig, map_bytes};
+use super::table::{Id, LANES, Lanes, Table, TableConfig, lanes, map_bytes};
 use crate::events::EventCounts;
 use crate::options::Goal;
 
@@ -88,7 +88,7 @@ pub(crate) struct Judgements {
     /// `None` if the result depends on more than the key has.
     known: FxHashMap<u64, Option<Judgement>>,
     /// For each monitor, its fingerprint under each renaming; 0 until they are needed.
-    fingerprints: Vec<u64>,
+    fingerprints: Vec<Lanes>,
 }
 
 impl Judgements {
@@ -108,9 +108,28 @@ impl Judgements {
         nodes: &Nodes,
         config: &TableConfig,
     ) -> Judgement {
+        match nodes.edges[situation.edge].last_judged.get() {
+            Some((monitor, judgement)) if monitor == situation.monitor => judgement,
+            _ => self.look_up(situation, nodes, config),
+        }
+    }
+
+    fn look_up(
+        &mut self,
+        situation: Situation<'_>,
+        nodes: &Nodes,
+        config: &TableConfig,
+    ) -> Judgement {
         for reads in Reads::ALL {
             match self.known.get(&situation.key(reads, nodes)) {
-                Some(Some(judgement)) => return *judgement,
+                Some(Some(judgement)) => {
+                    if reads == Reads::Nothing {
+                        nodes.edges[situation.edge]
+                            .last_judged
+                            .set(Some((situation.monitor, *judgement)));
+                    }
+                    return *judgement;
+                }
                 Some(None) => {}
                 None => break,
             }
@@ -208,16 +227,16 @@ impl Judgements {
 
     /// Returns the fingerprint of a monitor under each renaming.
     #[inline]
-    pub(crate) fn fingerprints(&mut self, monitor: MonitorId, config: &TableConfig) -> &[u64] {
-        let count = config.renamings.len();
+    pub(crate) fn fingerprints(&mut self, monitor: MonitorId, config: &TableConfig) -> &[Lanes] {
+        let count = config.renamings.len().div_ceil(LANES);
         let start = monitor.0 as usize * count;
         if self.fingerprints.len() <= start {
-            self.fingerprints.resize(start + count, 0);
+            self.fingerprints.resize(start + count, Lanes::default());
         }
 
         let known = &mut self.fingerprints[start..][..count];
-        if let Some(monitors) = self.monitors.as_ref().filter(|_| known[0] == 0) {
-            known.copy_from_slice(&monitors.fingerprints(monitor, &config.renamings));
+        if let Some(monitors) = self.monitors.as_ref().filter(|_| known[0][0] == 0) {
+            known.copy_from_slice(&lanes(&monitors.fingerprints(monitor, &config.renamings)));
         }
         known
     }

@@ -1,9 +1,10 @@
 //! The tables of the states of nodes, and of the edges between them: what one node does in one step.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
 use tribunal_checkers::properties::PreviousView;
+use tribunal_checkers::properties::monitor::table::MonitorId;
 use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{
     Cause, InputView, LogView, Logs, MessageView, NodeId, Observation, Role, RuleCheck,
@@ -13,8 +14,9 @@ use tribunal_protocols::Step;
 use tribunal_protocols::any::AnyNode;
 use tribunal_protocols::cluster::SharedState;
 
+use super::judgements::Judgement;
 use super::steps::{StepId, Steps};
-use super::table::{Id, Table, TableConfig};
+use super::table::{Id, Lanes, Table, TableConfig};
 use crate::coverage::probe_bits;
 use crate::options::Goal;
 
@@ -41,7 +43,7 @@ pub(crate) struct NodeEntry {
     /// The fingerprint of that view and of the logs.
     pub(super) shown: u64,
     /// Computed on demand, because many entries occur only within an action.
-    fingerprints: OnceCell<Box<[u64]>>,
+    fingerprints: OnceCell<Box<[Lanes]>>,
     /// The results of [`Nodes::settled`].
     settled: [Option<NodeStateId>; 2],
 }
@@ -53,7 +55,7 @@ impl NodeEntry {
     }
 
     #[inline]
-    pub(super) fn fingerprints(&self, config: &TableConfig) -> &[u64] {
+    pub(super) fn fingerprints(&self, config: &TableConfig) -> &[Lanes] {
         self.fingerprints
             .get_or_init(|| config.fingerprints("node", &(self.node, &*self.state)))
     }
@@ -71,6 +73,8 @@ pub(crate) struct Edge {
     /// True if the node leads at one of the moments.
     pub(crate) leads: bool,
     pub(super) hits_goal: bool,
+    /// The last monitor that judged it without reading other nodes, and the result. Neighbouring states often share one.
+    pub(super) last_judged: Cell<Option<(MonitorId, Judgement)>>,
     pub(super) moments: Box<[Moment]>,
 }
 
@@ -218,6 +222,7 @@ impl Nodes {
             probes: probe_bits(config.probes, &notes),
             leads,
             hits_goal: matches!(&config.goal, Some(Goal::Probe(probe)) if notes.contains(probe)),
+            last_judged: Cell::new(None),
             moments: moments.into(),
         };
         self.edges.insert((from, step), edge, bytes)

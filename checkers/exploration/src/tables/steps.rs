@@ -2,9 +2,9 @@
 
 use tribunal_histories::{NodeId, size_estimate};
 use tribunal_protocols::Step;
-use tribunal_protocols::cluster::SharedPacket;
+use tribunal_protocols::cluster::{Address, SharedPacket};
 
-use super::table::{Id, Table, TableConfig};
+use super::table::{Id, Lanes, Table, TableConfig};
 use crate::bounds::Programs;
 use crate::runner::Header;
 
@@ -21,9 +21,11 @@ pub(crate) struct StepEntry {
     pub(crate) timer_kind: usize,
     /// True for a program's [wait](Programs::WAIT).
     pub(crate) is_wait: bool,
-    /// Only packets have a header and fingerprints.
+    /// Only packets have a header, a link and fingerprints.
     header: Option<Header>,
-    pub(super) fingerprints: Box<[u64]>,
+    /// The sender and the receiver, as a number that sorts like them.
+    pub(super) link: u128,
+    pub(super) fingerprints: Box<[Lanes]>,
 }
 
 impl StepEntry {
@@ -34,6 +36,13 @@ impl StepEntry {
 
     pub(crate) fn packet(&self) -> &SharedPacket {
         self.step.packet().expect("the step is a delivery")
+    }
+}
+
+fn rank(address: Address) -> u128 {
+    match address {
+        Address::Node(node) => node.0.into(),
+        Address::Client(client) => 1 << u32::BITS | u128::from(client),
     }
 }
 
@@ -50,11 +59,13 @@ impl Steps {
             timer_kind: 0,
             is_wait: false,
             header: None,
+            link: 0,
             fingerprints: Box::default(),
         };
         match &step {
             Step::Deliver(packet) => {
                 entry.header = Some(config.runner.header(packet));
+                entry.link = rank(packet.from) << u64::BITS | rank(packet.to);
                 entry.fingerprints = config.fingerprints("packet", packet);
             }
             Step::Duplicate(packet) => {

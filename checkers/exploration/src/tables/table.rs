@@ -13,6 +13,19 @@ use crate::bounds::Timeouts;
 use crate::options::Goal;
 use crate::runner::ActionRunner;
 
+/// The number of renamings whose fingerprints are added at once: all those of three nodes.
+pub(super) const LANES: usize = 6;
+
+pub(crate) type Lanes = [u64; LANES];
+
+/// Divides fingerprints into blocks, and fills the last one with copies.
+pub(super) fn lanes(fingerprints: &[u64]) -> Box<[Lanes]> {
+    let blocks = fingerprints.chunks(LANES);
+    blocks
+        .map(|block| std::array::from_fn(|lane| block[lane % block.len()]))
+        .collect()
+}
+
 /// The settings of a search on which its tables depend.
 pub(crate) struct TableConfig {
     pub(crate) runner: ActionRunner,
@@ -26,9 +39,11 @@ pub(crate) struct TableConfig {
 
 impl TableConfig {
     /// Hashes a part of a state under each renaming. A state adds these up, so `kind` keeps different parts apart.
-    pub(super) fn fingerprints(&self, kind: &str, part: &impl Hash) -> Box<[u64]> {
+    pub(super) fn fingerprints(&self, kind: &str, part: &impl Hash) -> Box<[Lanes]> {
         let renamings = self.renamings.iter();
-        renamings.map(|it| it.fingerprint(&(kind, part))).collect()
+        lanes(&Vec::from_iter(
+            renamings.map(|it| it.fingerprint(&(kind, part))),
+        ))
     }
 }
 

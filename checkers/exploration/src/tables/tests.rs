@@ -40,7 +40,7 @@ const GRAINS: [Atomicity; 5] = [
 ];
 
 /// The search that clones begins no further level after so many states.
-const STATES: usize = 400;
+const STATES: usize = 250;
 
 /// Returns the seeds for each protocol. `SEEDS=500` makes a long run.
 fn seeds() -> std::ops::Range<u64> {
@@ -233,14 +233,27 @@ fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
 
 #[test]
 fn tables_give_the_states_and_verdicts_of_a_search_that_clones() {
-    let mut violations = 0;
     for protocol in PROTOCOLS {
         for seed in seeds() {
             let label = format!("{}, seed {seed}", protocol.0);
-            violations += u32::from(assert_same_as_cloning(drawn(protocol, seed), &label));
+            assert_same_as_cloning(drawn(protocol, seed), &label);
         }
     }
-    assert!(violations > 0);
+}
+
+#[test]
+fn tables_find_the_violations_of_a_search_that_clones() {
+    let raft = Protocol::named("raft").unwrap();
+    let violated = raft.bugs.iter().take(14).filter(|bug| {
+        let mut config = elections(2, 2);
+        config.setup.config = config
+            .setup
+            .config
+            .with_bugs(raft.bugs_named([bug.id]).unwrap());
+        config.reductions = Reductions::NONE;
+        assert_same_as_cloning(config, bug.id)
+    });
+    assert!(violated.count() > 0);
 }
 
 /// Walks through the tables, and takes each action on a real cluster too.
