@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Each search in ci/tests/states.tsv must have exactly the distinct states that the table has: a count that changes is a
 # change of the protocol, of what properties remember or of what is left out, and is to be looked at before it is written
-# down anew (with --write). The plain command of every protocol must be valid within 30 CPU-seconds.
+# down anew (with --write). The plain command of every protocol must be valid within 120 CPU-seconds.
 # usage: ci/tests/exploration.sh TRIBUNAL [--write | short]      (short: the searches that end within seconds, alone)
 set -euo pipefail
 tribunal=$1
@@ -25,5 +25,5 @@ cat "$found"
 
 [ "${2:-}" != short ] || exit 0
 cut -f1 "$table" | sort -u | while read -r protocol; do
-  (ulimit -t 30 && "$tribunal" explore "$protocol" --threads 1)
+  (ulimit -t 120 && "$tribunal" explore "$protocol" --threads 1)
 done

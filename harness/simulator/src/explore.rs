@@ -10,7 +10,7 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{
-    Asked, Budget, Cut, Found, Goal, Limits, Progress, QuestionError, Reductions, SearchConfig,
+    Budget, Cut, Found, Goal, Limits, Progress, QuestionError, Reductions, SearchConfig,
     SearchDetails, SearchOptions, Strategy, explore, explore_with,
 };
 use tribunal_histories::Trace;
@@ -198,19 +198,6 @@ pub fn doubts(
     doubts.extend(writes.into_iter().chain(histories).map(Doubt::Omitted));
     doubts.extend(Doubt::among(&events));
     doubts
-}
-
-/// Describes the clients of a search: `clients: write x 1; read x | write x 2`.
-pub fn describe_clients(budget: &Budget) -> String {
-    let clients = budget.operations.iter();
-    let clients: Vec<_> = clients.map(|client| client.join("; ")).collect();
-    if clients.is_empty() {
-        "no clients".to_owned()
-    } else if budget.asked == Asked::Own {
-        format!("clients, each at its own node: {}", clients.join(" | "))
-    } else {
-        format!("clients: {}", clients.join(" | "))
-    }
 }
 
 fn with_gaps(protocol: &dyn Implementation, mut found: Found) -> Found {

@@ -34,8 +34,12 @@ fn a_default_search_finds_the_classic_bugs_of_its_headline() {
     let classics = [
         (
             "raft",
-            "never-truncates previous-term-ignored first-entries-always-fit leader-overwrites entries-at-boundary \
-             truncates-always heartbeat-truncates",
+            "never-truncates previous-term-ignored leader-overwrites truncates-always",
+        ),
+        // Single packets need 330,000 states for the first two of these, and wider bounds for the last.
+        (
+            "raft --search log-matching",
+            "first-entries-always-fit heartbeat-truncates entries-at-boundary",
         ),
         (
             "paxos",
@@ -82,7 +86,7 @@ fn the_searches_of_all_protocols_share_a_budget() {
 #[test]
 fn fair_cycles_are_found_and_replayed() {
     let paxos = "explore paxos --actors 2 --terms 1 --finally 'propose 1'";
-    let raft = "explore raft --terms 1 --timeouts election=1 --grain exchanges --crashes 1 --finally 'read x'";
+    let raft = "explore raft --terms 1 --timeouts election=1 --grain exchanges --breaks 0 --crashes 1 --finally 'read x'";
     let place = Place::new();
     for (search, bug) in [(paxos, "BP2"), (raft, "PV2")] {
         place.run_all(&format!(
@@ -96,7 +100,7 @@ fn fair_cycles_are_found_and_replayed() {
 
 #[test]
 fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
-    let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --crashes 1 \
+    let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --breaks 0 --op 'write x 1' --crashes 1 \
                   --set pre_vote=false --set snapshot_after=1 --set entries_kept=0 --finally 'read x' --fairness single-leader";
     Place::new().run_all(&format!(
         "0 {search}
@@ -110,7 +114,7 @@ fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
 fn a_node_that_never_joins_is_a_fair_cycle() {
     let search = "explore zab --begin 'cut n3 → n1 n2' --begin 'fire n3 decide' --begin 'fire n1 decide' --begin 'crash n3' \
                   --begin 'restart n3' --begin 'fire n2 retry' --begin 'fire n3 decide' --begin 'fire n1 retry' --epochs 3 \
-                  --timeouts leader=1,decide=2,0 --grain exchanges --finally 'local-read x' --fairness single-leader";
+                  --timeouts leader=1,decide=2,0 --grain exchanges --breaks 0 --finally 'local-read x' --fairness single-leader";
     Place::new().run_all(&format!(
         "0 {search}
          1 {search} --bugs ZB28 => forever"
@@ -121,7 +125,7 @@ fn a_node_that_never_joins_is_a_fair_cycle() {
 #[test]
 fn a_single_leader_is_not_interrupted_forever() {
     Place::new().run_all(
-        "0 explore zab --epochs 2 --timeouts retry=2,decide=2,leader=1,0 --grain exchanges --silent-start --contacts 1 \
+        "0 explore zab --epochs 2 --timeouts retry=2,decide=2,leader=1,0 --grain exchanges --breaks 0 --silent-start --contacts 1 \
            --finally 'read x' --fairness single-leader",
     );
 }
@@ -137,7 +141,7 @@ fn a_final_operation_that_the_model_lacks_is_named() {
 fn local_reads_go_only_to_members() {
     Place::new().run_all(
         "0 simulate raft --workload broadcast --nodes 5 --set members=3 --seeds 0..5
-         0 explore raft --set members=2 --terms 1 --timeouts 0 --grain exchanges --finally 'local-read x' --fairness single-leader",
+         0 explore raft --set members=2 --terms 1 --timeouts 0 --grain exchanges --breaks 0 --finally 'local-read x' --fairness single-leader",
     );
 }
 
@@ -204,7 +208,7 @@ fn a_named_property_must_be_exercised() {
 
 #[test]
 fn a_verdict_says_what_it_does_not_cover() {
-    let search = "explore raft --nodes 1 --terms 1 --timeouts 1 --client 'write x 1' --grain exchanges \
+    let search = "explore raft --nodes 1 --terms 1 --timeouts 1 --client 'write x 1' --grain exchanges --breaks 0 \
                   --set pre_vote=false --set check_quorum=false --properties=-RI1";
     let place = Place::new();
     place.run_all(&format!(

@@ -21,7 +21,8 @@ fn a_search_that_needs_the_step_rules_is_left_out_without_them() {
 #[test]
 fn the_result_says_what_was_reached() {
     let place = Place::new();
-    let search = "explore raft --grain exchanges --set pre_vote=false --client 'write x 1'";
+    let search =
+        "explore raft --grain exchanges --breaks 0 --set pre_vote=false --client 'write x 1'";
 
     place.run_all(&format!(
         "0 {search} --timeouts election=2 --client 'read x' => 2 leaders, a completed write, and a read after it
@@ -48,9 +49,12 @@ fn only_what_occurred_in_a_complete_search_is_exhausted() {
         ("--crashes 1 --max-states 200", "ssusuuu"),
         ("--nodes 2 --duplicates 1 --delivery fifo", "sseuuuu"),
         ("--nodes 1", "uuuuuuu"),
-        ("--grain exchanges --client 'remove-node n2'", "ssuuueu"),
         (
-            "--grain exchanges --nodes 5 --actors 1 --contacts 2",
+            "--grain exchanges --breaks 0 --client 'remove-node n2'",
+            "ssuuueu",
+        ),
+        (
+            "--grain exchanges --breaks 0 --nodes 5 --actors 1 --contacts 2",
             "ssuuuue",
         ),
     ] {

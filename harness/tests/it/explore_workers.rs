@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::invocation::{Ended, Place};
 
-const SEARCH: &str = "explore raft --timeouts 2 --crashes 1 --grain exchanges --set pre_vote=false --client 'write x 1'";
+const SEARCH: &str = "explore raft --timeouts 2 --crashes 1 --grain exchanges --breaks 0 --set pre_vote=false --client 'write x 1'";
 
 /// Runs a worker for each of these further flags.
 fn workers(place: &Place, flags: &[&str]) -> Vec<Ended> {

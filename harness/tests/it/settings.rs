@@ -31,7 +31,7 @@ fn a_search_checks_the_isolation_level_that_is_set() {
 #[test]
 fn a_search_cannot_refute_leases() {
     Place::new().run_all(
-        "2 explore multi-paxos --terms 5 --timeouts 4 --grain exchanges --client 'read x' --set reads=lease => no clock",
+        "2 explore multi-paxos --terms 5 --timeouts 4 --grain exchanges --breaks 0 --client 'read x' --set reads=lease => no clock",
     );
 }
 

@@ -9,8 +9,6 @@ impl Explored for Paxos {
     const NAMES_MATTER: Names = Names::OfActors;
 
     const QUICK: &'static [SearchPreset] = presets! {
-        "2-acceptors" "2 proposers, every order of packets"
-            "--nodes 2 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 1 --set refusals=false --set votes_to_all=false";
         "any-proposer" "clients that contact any node"
             "--nodes 2 --actors 2 --op 'propose 1' --op 'propose 2' --timeouts 1 --set refusals=false --set votes_to_all=false";
         "reads" "reads during proposals, and votes that go to all learners"
@@ -19,8 +17,6 @@ impl Explored for Paxos {
             "--nodes 2 --op 'read' --op 'propose 1; read' --timeouts 0 --set votes_to_all=true";
         "reads-of-nothing" "liveness after reads that found no value"
             "--nodes 2 --op 'read; read' --timeouts 0 --set refusals=false --finally 'propose 1'";
-        "3-acceptors" "2 proposers, 3 acceptors"
-            "--actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 0 --set refusals=false --set votes_to_all=false";
         "refused" "acceptors that send rejections"
             "--nodes 2 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 1 --set votes_to_all=false";
         "restart" "a crash of any node"
@@ -38,20 +34,26 @@ impl Explored for Paxos {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "every-order" "every order and loss of packets: 3 acceptors, 2 proposers, 3 ballots"
+            "--ballots 4 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false";
         "safety" "every step of the proof: 3 acceptors, 2 proposers, 3 ballots, late and lost packets"
-            "--ballots 4 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --grain exchanges --contacts 1 --late 2 --drops 1 --set refusals=false --set votes_to_all=false";
+            "--ballots 4 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --grain exchanges --breaks 0 --contacts 1 --late 2 --drops 1 --set refusals=false --set votes_to_all=false";
         "2-ballots" "every step of the proof, 3 acceptors, 2 proposers, 2 ballots"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false";
         "3-ballots" "every step of the proof, 3 acceptors, 2 proposers"
             "--ballots 4 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties=-FPX";
         "4-ballots" "agreement, 3 acceptors, 2 proposers, each ballot at once; what some wrong rules need to show"
-            "--ballots 5 --grain rounds --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties PX1,PX2,PX6,PX7,PX8";
+            "--ballots 5 --grain rounds --breaks 0 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties PX1,PX2,PX6,PX7,PX8";
         "5-acceptors" "agreement, 5 acceptors, 2 proposers, 3 ballots"
-            "--nodes 5 --ballots 6 --grain rounds --contacts 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties PX1,PX7";
+            "--nodes 5 --ballots 6 --grain rounds --breaks 0 --contacts 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties PX1,PX7";
         "crash" "a crash anywhere, also between two effects of a step"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --crashes 1 --crash-within-steps --properties=-FPX";
         "refusals" "acceptors that send rejections, and votes that go to all learners"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=1,0 --strategy dfs --properties PX1,PX3,PX7";
+        "2-acceptors" "2 proposers, every order of packets"
+            "--nodes 2 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 1 --set refusals=false --set votes_to_all=false";
+        "3-acceptors" "2 proposers, 3 acceptors"
+            "--actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 0 --set refusals=false --set votes_to_all=false";
     };
 
     /// Returns whether a message belongs to phase 1.

@@ -255,13 +255,14 @@ pub fn by_exploration(
     search(protocol, bug, &request, &options, CPU_MAX, stop).map(Some)
 }
 
-/// Makes the small searches of the protocol, as `tribunal explore PROTOCOL` does, until one finds the bug.
+/// Makes the small searches of the protocol and its default search, until one finds the bug.
 fn by_searches(
     protocol: &'static Protocol,
     bug: &'static Bug,
     stop: &dyn Fn() -> bool,
 ) -> anyhow::Result<Attempt> {
-    let rows = runner(protocol).quick();
+    let default = runner(protocol).grid().first();
+    let rows = Vec::from_iter(runner(protocol).quick().iter().chain(default));
     let mut attempt = Attempt::new(FoundBy::Searches, format!("{} searches", rows.len()));
     for row in rows {
         let (request, options) = request(protocol, bug, row.flags)?;

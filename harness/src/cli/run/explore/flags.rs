@@ -50,7 +50,7 @@ const HELP: Help = Help {
             "one search on the machines a and b",
         ),
         (
-            "tribunal explore raft --terms 2 --grain exchanges --client 'write x 1'",
+            "tribunal explore raft --terms 1 --crashes 1 --timeouts 1 --client 'write x 1'",
             "your own bounds",
         ),
         (
@@ -71,7 +71,7 @@ const HELP: Help = Help {
         "quiet", "verbose",
     ],
     notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
-            and searches around rare states that guided simulation reaches. That takes about half a minute.\n\n\
+            and searches around rare states that guided simulation reaches. That takes about a minute.\n\n\
             For a Maelstrom program, it raises --actors, --timeouts and the operations of --client for a minute, unless they are \
             given, and reports the largest bounds that it completed.\n\n\
             The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
@@ -168,7 +168,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     pub(super) bounds: Bounds,
 
-    /// Stop after this much wall time [default: 2m per search; 1m for a program with open bounds]
+    /// Stop after this much wall time [default: 2m; 10m for each recommended search; 1m for a program with open bounds]
     ///
     /// Unless bounds, --search or --near select one search, the bounds of the recommended searches are widened step by
     /// step until the time is over. A search with --checkpoint, --worker or --shard has no limit by default.

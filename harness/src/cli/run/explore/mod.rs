@@ -41,6 +41,9 @@ use recommended::Rounds;
 use report::Reporter;
 use searched::FinishedSearch;
 
+/// The time limit of each recommended search. The default one must also end in a test build on a busy machine.
+const RECOMMENDED_TIME: Duration = Duration::from_secs(600);
+
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let mut args = args.clone();
     // The default of `--output` does not follow the environment or a profile, because scripts expect the file there.
@@ -53,7 +56,9 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     program::refuse_flags(&args, resolved)?;
 
     let is_one_search = args.is_one_search();
-    if is_one_search && resolved.is_default("time") {
+    if !is_one_search && resolved.is_default("time") {
+        args.time = RECOMMENDED_TIME;
+    } else if resolved.is_default("time") {
         let usual = if args.long.is_wanted() {
             Duration::MAX
         } else {

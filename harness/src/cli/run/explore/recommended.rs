@@ -3,7 +3,7 @@
 //! | round | from the initial state | deep states |
 //! |---|---|---|
 //! | 1 | each small search, up to 2,000 states | 20 |
-//! | 2 | those that were not completed, up to 16,000 states; those aimed at a harm; the default search | 80 |
+//! | 2 | those that were not completed, up to 32,000 states; those aimed at a harm; the default search | 80 |
 //! | later, with `--budget` | those that were not completed, four times as far; the large searches; and each completed one, [one step wider](super::wider) | more, by the size of the round before |
 //!
 //! Limits count states and not seconds, so the first two rounds search the same on every machine.
@@ -34,7 +34,7 @@ use crate::cli::files::traces::property_label;
 use crate::cli::{Failure, interrupted};
 
 /// The most states of a small search in the first two rounds.
-const STATES: [usize; 2] = [2_000, 16_000];
+const STATES: [usize; 2] = [2_000, 32_000];
 
 /// The factor by which the limit of states grows in each later round.
 const GROWTH: usize = 4;
