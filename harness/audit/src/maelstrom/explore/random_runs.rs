@@ -12,12 +12,12 @@ use super::operations::Operations;
 /// A run has this many phases, each with one partition and one active node.
 const PHASES: usize = 6;
 
-/// Runs take turns: partitions alone, broken exchanges too, and a contested election before both. Broken exchanges slow
-/// a cluster down, so the first kind gets furthest.
+/// Runs take turns: partitions alone, broken exchanges too, and a contested election or a partial write before both.
+/// Broken exchanges slow a cluster down, so the first kind gets furthest.
 const KINDS: u64 = 3;
 
-/// The hops after which contested elections break off, in turn. A vote takes two, and four with a pre-vote.
-const ELECTION_HOPS: [usize; 4] = [2, 4, 3, 1];
+/// The hops after which those openings break off, in turn. A vote takes two, and four with a pre-vote.
+const OPENING_HOPS: [usize; 4] = [2, 4, 3, 1];
 
 /// Other exchanges break off within two round trips.
 const HOPS_MAX: usize = 4;
@@ -48,10 +48,13 @@ impl RandomRuns {
             return run.steps;
         }
 
-        if number % KINDS == KINDS - 1 && self.opening.is_election && self.nodes.len() > 2 {
-            run.contest(ELECTION_HOPS[(number / KINDS) as usize % ELECTION_HOPS.len()]);
-        } else {
+        let hops = OPENING_HOPS[(number / KINDS) as usize % OPENING_HOPS.len()];
+        if number % KINDS != KINDS - 1 || self.nodes.len() < 3 {
             run.steps = self.opening.election();
+        } else if self.opening.is_election {
+            run.contest(hops);
+        } else {
+            run.partial_write(hops);
         }
         for phase in 0..PHASES {
             run.phase(phase == 0);
@@ -112,6 +115,36 @@ impl Run<'_> {
         self.steps
             .extend(["heal".to_owned(), format!("isolate {second}")]);
         self.steps.extend(opening.invoke(first, read));
+        self.steps.push("heal".to_owned());
+    }
+
+    /// Breaks a write off, and then reads with and without the node that began it.
+    fn partial_write(&mut self, hops: usize) {
+        let RandomRuns {
+            opening,
+            nodes,
+            operations,
+            ..
+        } = self.settings;
+        let (writer, other) = (
+            opening.node,
+            nodes[(opening.node.index() + 1) % nodes.len()],
+        );
+        self.value += 1;
+        let write = Operations::filled(operations.templates[0], 0, self.value);
+        let read = operations.templates[operations.templates.len() - 1];
+
+        self.steps.extend(opening.election());
+        self.steps.extend([
+            format!("isolate {other}"),
+            format!("break {}", hops * (nodes.len() - 2)),
+            format!("invoke {writer} {write}"),
+        ]);
+        self.steps.extend(opening.invoke(writer, read));
+
+        self.steps
+            .extend(["heal".to_owned(), format!("isolate {writer}")]);
+        self.steps.extend(opening.invoke(other, read));
         self.steps.push("heal".to_owned());
     }
 
