@@ -303,7 +303,7 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "N")]
     pub(super) contacts: Option<u8>,
 
-    /// Maximum exchanges that break off, which loses their remaining packets [default: any number]
+    /// Maximum exchanges that break off, which loses their remaining packets [default: any; 1 for a program]
     #[arg(long, value_name = "N", conflicts_with = "serve")]
     pub(super) breaks: Option<u8>,
 

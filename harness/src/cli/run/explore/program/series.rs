@@ -17,6 +17,9 @@ use crate::cli::Resolved;
 
 const TIMEOUTS_MAX: usize = 8;
 
+/// The default of `--breaks` for a program.
+const BREAKS: u8 = 1;
+
 /// If operations do not succeed with this many timeouts, more nodes become active first.
 const TIMEOUTS_TO_ANSWER: usize = 3;
 
@@ -105,6 +108,7 @@ impl OpenBounds {
         let timeouts = opening.map_or(0, |it| it.election_timeouts + it.operation_timeouts);
         let finest = Series {
             weight: 1,
+            breaks: (self.given.grain == Atomicity::Exchanges).then_some(BREAKS),
             fixed: self.given.clone(),
             raised: [0, timeouts, 0, 0],
             needs_timeouts: timeouts > 0,
@@ -114,7 +118,7 @@ impl OpenBounds {
         let mut all = vec![finest.clone()];
         if self.grain {
             all[0].fixed.grain = Atomicity::Exchanges;
-            all[0].breaks = Some(1);
+            all[0].breaks = Some(BREAKS);
             all.push(finest);
         }
         let failover = opening.and_then(|opening| self.failover(&all[0], opening));
