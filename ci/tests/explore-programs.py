@@ -25,11 +25,15 @@ CASES: dict[str, tuple[str, dict[str, str]]] = {
     "raft.go/one-election": (f"{WRITE_AND_READ} --begin 'fire n0' --timeouts append=1", {}),
     "raft.go/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2,wait=0", {}),
     "raft.py/one-election": (f"{WRITE_AND_READ} --timeouts request_vote=1", {}),
-    "raft.py/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2,wait=0 --grain exchanges --actors 2", {}),
+    "raft.py/two-elections": (
+        f"{WRITE_AND_READ} --timeouts request_vote=2,wait=0 --grain exchanges --breaks 0 --actors 2",
+        {},
+    ),
     "synod.py/three-ballots": ("--client 'write x 1' --client 'write x 2' --asks own --timeouts 1", {}),
     "raft.go/votes-twice": ("", {' && (r.VotedFor == "" || r.VotedFor == from)': ""}),
     "raft.go/ignores-log-in-votes": ("", {"isUpToDate := ": "isUpToDate := true || "}),
     "raft.go/forgets-vote": ("--crashes 1", {"r.VotedFor = candidate\n\tr.persist()": "r.VotedFor = candidate"}),
+    "raft.py/votes-again": ("", {"self.voted_for in (None, sender)": 'self.role == "follower"'}),
     "raft.py/never-truncates": ("", {"self.truncate(index)": "pass"}),
     "raft.py/reads-locally": (
         "",

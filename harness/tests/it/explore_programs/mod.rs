@@ -37,6 +37,47 @@ fn a_crash_keeps_only_files_and_its_counterexample_replays() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn every_node_must_answer_also_after_a_restart() {
+    let place = place();
+    for (flags, mode, code, text) in [
+        ("--nodes 2", "standby", 0, "n1 only refused"),
+        ("--nodes 2", "deaf-follower", 2, "no client of n1"),
+        (
+            "--nodes 1 --crashes 1",
+            "deaf-later",
+            2,
+            "after that node's restart",
+        ),
+        (
+            "--nodes 1 --crashes 1",
+            "read-only-later",
+            2,
+            "no write succeeded",
+        ),
+    ] {
+        explore(
+            &place,
+            &format!("{REGISTER} {flags}"),
+            &format!("durable {mode}"),
+        )
+        .with(code)
+        .says(text);
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn the_default_clients_need_every_operation_and_a_second_key() {
+    let (place, flags) = (place(), "-w lin-kv --nodes 1 --timeouts 0 --budget 10m");
+    explore(&place, flags, "volatile").with(1);
+    explore(&place, flags, "volatile one-key")
+        .with(2)
+        .says("`cas x 1 3` never succeeded")
+        .says("no success");
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn a_restart_does_not_turn_the_clock_back() {
     let (place, flags) = (
         place(),
@@ -52,7 +93,10 @@ fn a_restart_does_not_turn_the_clock_back() {
 #[test]
 fn services_give_every_answer_that_they_may_and_have_no_faults() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 2 --duplicates 1"));
-    explore(&place, &flags, "lin-kv").with(0).says("19 states");
+    explore(&place, &flags, "lin-kv")
+        .with(2)
+        .says("19 states")
+        .says("no path had a duplicate");
     explore(&place, &flags, "seq-kv").with(1).says("stale read");
     explore(&place, &flags, "lww-kv").with(1).says("stale read");
 }
@@ -74,9 +118,12 @@ fn an_expired_lease_depends_on_clocks() {
     explore(&place(), &format!("{flags} 0"), "lease")
         .with(2)
         .says("`write x 2` never succeeded");
-    explore(&place(), &format!("{flags} 1"), "lease")
+
+    let place = place();
+    explore(&place, &format!("{flags} 1"), "lease")
         .with(2)
         .says("depends on clocks");
+    place.run("replay target/tribunal/explore.jsonl").with(2);
 }
 
 #[needs(python3, ptrace)]
@@ -124,10 +171,10 @@ fn open_bounds_are_raised_until_a_limit() {
     explore(&place, flags, "counter")
         .with(0)
         .says("1 timeout")
-        .says("generate; generate |");
+        .says("--client 'generate; generate'");
     explore(&place, &format!("{flags} --max-states 10"), "counter")
         .with(0)
-        .says("clients: generate | generate");
+        .says("--client generate --client generate");
     explore(&place, &format!("{flags} --max-states 2"), "counter").with(2);
 }
 
@@ -141,6 +188,7 @@ fn no_option_is_ignored() {
         ("--level causal", 64, "--level does not apply"),
         ("--client 'add 1'", 64, "no operation `add 1`"),
         ("--begin 'fire n7'", 64, "not a step for --begin"),
+        ("--begin 'break 1'", 64, "must be followed by"),
         ("--timeouts election=1", 2, "no node had a timer `election`"),
         ("--timeouts 0 --terms 1", 2, "--terms needs protocol events"),
     ] {

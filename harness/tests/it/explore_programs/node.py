@@ -5,12 +5,13 @@ import os
 import sys
 import time
 
-mode = sys.argv[1]
+mode, *flags = sys.argv[1:]
 path = os.path.join(os.environ["TRIBUNAL_NODE_DIR"], "value")
 value = None
 if os.path.exists(path):
     with open(path) as file:
         value = int(file.read())
+has_restarted = value is not None
 me, count, waiting = "", 0, {}
 elements: set[int] = set()
 leased_at: float | None = None
@@ -56,6 +57,12 @@ for line in sys.stdin:
         if mode == "one-reports-terms":
             emit("term", term=1)
             emit("term", term=2)
+    elif ("deaf-follower" in flags and me != "n0") or ("deaf-later" in flags and has_restarted):
+        continue
+    elif ("standby" in flags and me != "n0") or ("read-only-later" in flags and has_restarted and kind == "write"):
+        reply = {"type": "error", "code": 11}
+    elif kind == "cas" or ("one-key" in flags and body["key"] != 0):
+        reply = {"type": "error", "code": 10}
     elif kind == "generate":
         reply["id"] = time.time_ns() if mode == "clock" else f"{me}-{count}"
     elif mode.endswith("-kv") and sender != mode:

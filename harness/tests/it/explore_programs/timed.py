@@ -79,6 +79,23 @@ def warming(kind, client, body):
         state["leads"] = True
     elif state["leads"]:
         answer(client, kind)
+    elif kind != "init":
+        send(client[0], in_reply_to=client[1], type="error", code=11)
+
+
+def pinging(kind, client, body):
+    """Only n0 has the value. n1 pings it, and serves alone after a second."""
+    if kind == "init" and me == "n1":
+        arm("take_over", 1)
+    if kind in ("init", "tick") and me == "n1" and not state["leads"]:
+        send("n0", type="ping")
+        arm("tick", 0.09)
+    elif kind == "take_over":
+        state["leads"] = True
+        send("n0", type="alone")
+    elif kind in ("write", "read") and (me == "n0" or state["leads"]):
+        state["value"] = body.get("value", state["value"])
+        answer(client, kind)
 
 
 def slow(kind, client, body):
@@ -105,6 +122,8 @@ def elected(kind, client, body):
         state.update(term=body["term"], leads=False, client=None)
         if kind == "ask" and (is_broken or body["stamp"] >= state["stamp"]):
             send(client[0], type="vote", term=state["term"])
+    elif kind == "ask" and "votes-twice" in sys.argv and state["stamp"] == [0, 0]:
+        send(client[0], type="vote", term=state["term"])
     if body.get("term", state["term"]) < state["term"]:
         return
 
@@ -117,13 +136,15 @@ def elected(kind, client, body):
     elif kind == "vote":
         state["leads"] = state["term"] == 1 or "idle-successors" not in sys.argv
         emit("role", term=state["term"], role="leader")
+        if "votes-twice" in sys.argv:
+            send(client[0], type="copy", term=state["term"], stamp=[0, 1], value=None)
     elif kind == "copy" and body["stamp"] > state["stamp"]:
         state.update(stamp=body["stamp"], value=body["value"])
         send(client[0], type="copied", term=state["term"], stamp=state["stamp"])
     elif kind == "copied" and state["client"] and body["stamp"] == state["stamp"]:
         answer(*state["client"])
         state["client"] = None
-    elif kind in ("read", "write") and state["leads"]:
+    elif kind in ("read", "write") and state["leads"] and body["key"] == 0:
         state.update(stamp=[state["term"], state["stamp"][1] + 1], client=[client, kind])
         state["value"] = body.get("value", state["value"])
         for peer in peers:

@@ -24,7 +24,7 @@ fn a_long_timer_may_expire_before_a_short_one_that_was_set_later() {
 
     explore(&place, &flags, "staging prints")
         .with(0)
-        .says("2 timeouts, 1 wait");
+        .says("--timeouts wait=1,2");
     explore(&place, &format!("{flags},wait=0"), "staging broken")
         .with(0)
         .says("no time passes between timeouts");
@@ -100,7 +100,9 @@ fn a_program_that_elects_must_fail_over() {
 #[test]
 fn a_second_leader_in_a_random_run_must_serve_a_client() {
     let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states 1";
-    explore(&place(), flags, "elected reports").with(0);
+    explore(&place(), flags, "elected reports")
+        .with(0)
+        .says("8 random runs");
     explore(&place(), flags, "elected reports idle-successors")
         .with(2)
         .says("no operation succeeded after a change of leader");
@@ -110,9 +112,13 @@ fn a_second_leader_in_a_random_run_must_serve_a_client() {
 #[test]
 fn random_runs_go_beyond_the_bounds() {
     let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states";
-    explore(&place(), &format!("{flags} 1"), "elected")
-        .with(0)
-        .says("8 random runs");
+    explore(
+        &place(),
+        &format!("{flags} 1"),
+        "elected reports votes-twice",
+    )
+    .with(1)
+    .says("election-safety");
     explore(&place(), &format!("{flags} 9"), "elected broken")
         .with(1)
         .says("a random run with partitions");
@@ -127,6 +133,26 @@ fn a_timer_beyond_the_horizon_fires_after_a_wait() {
         "expiring",
     )
     .with(1);
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn frequent_pings_do_not_hide_a_rare_timer() {
+    let flags = format!("{REGISTER} --nodes 2 --timeouts 1,wait=0");
+    explore(&place(), &flags, "pinging")
+        .with(1)
+        .says("stale read");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_delayed_vote_counts_and_a_lost_one_does_not() {
+    for (verb, code) in [("delay", 0), ("break", 2)] {
+        let flags = format!(
+            "-w lin-kv --nodes 2 --actors 1 --client 'write x 1' --timeouts 0 --begin '{verb} 1' --begin 'fire n0' --begin release"
+        );
+        explore(&place(), &flags, "elected").with(code);
+    }
 }
 
 #[needs(python3, ptrace)]
