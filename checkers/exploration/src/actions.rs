@@ -324,7 +324,7 @@ impl Stepper<'_> {
                 receivers: Some(receivers),
                 ..whole
             };
-            let unanswered = (!receivers.is_empty()).then(|| SearchAction {
+            let unanswered = (!receivers.is_empty()).then_some(SearchAction {
                 muted: receivers,
                 ..answered
             });

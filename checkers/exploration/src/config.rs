@@ -155,11 +155,8 @@ pub(super) fn search_from(
     );
     let runner = ActionRunner::of(protocol, &budget, reductions).for_programs(options.programs);
     let answered = AnsweredOperations::none_of(budget.operations.iter().map(Vec::len));
-    let coverage = Coverage::of(
-        protocol.name(),
-        initial.checkers.monitor.as_ref(),
-        question.properties.len(),
-    );
+    let monitor = initial.checkers.monitor.as_ref();
+    let coverage = Coverage::of(protocol.name(), monitor, question.properties.len());
     let stored = options.storage.as_ref().map(|it| it.memory_bytes);
     let memory_bytes = stored
         .or(question.limits.memory_bytes)

@@ -245,7 +245,8 @@ fn tables_give_the_states_and_verdicts_of_a_search_that_clones() {
 fn tables_find_the_violations_of_a_search_that_clones() {
     let raft = Protocol::named("raft").unwrap();
     let violated = raft.bugs.iter().take(14).filter(|bug| {
-        let mut config = elections(2, 2);
+        let mut config = elections(2, 0);
+        config.budget.timeouts = Timeouts::of(2);
         config.setup.config = config
             .setup
             .config

@@ -2,6 +2,7 @@
 
 mod appends;
 mod beginnings;
+mod grains;
 mod recovery;
 mod reductions;
 mod searched;
