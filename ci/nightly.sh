@@ -174,7 +174,7 @@ run_step() {
         ;;
     random) random_tests ;;
     specifications)
-        cargo_test --test it -- reductions:: state_counts:: --ignored
+        cargo_test --test it -- grains:: reductions:: state_counts:: --ignored
         cargo_test --bench exploration -- "$(size '4 ballots' '4 ballots, packed')"
         ;;
     maelstrom)
