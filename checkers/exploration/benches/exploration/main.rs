@@ -6,6 +6,9 @@
 //!
 //! `cargo bench -p tribunal-exploration --bench exploration`; with `-- NAME`, only the designs whose name contains
 //! that: `-- '4 ballots'` or `-- '100 million'` for those that take minutes.
+//!
+//! With `-- --build=/old/tribunal --build=/new/tribunal --stateright=/bin/paxos`, it compares whole [executables](binaries)
+//! on Paxos, ZAB and Raft instead. `cargo install stateright --example paxos` builds the last one.
 
 #![expect(
     clippy::print_stdout,
@@ -14,6 +17,7 @@
 )]
 
 mod actors;
+mod binaries;
 mod numbers;
 mod packed_paxos;
 mod packed_specification;
@@ -171,9 +175,9 @@ fn cpu_ms() -> u64 {
     u64::try_from(used.as_millis()).expect("not so long")
 }
 
-/// Reads a figure of this process from `/proc`, in kilobytes.
-fn memory_kb(name: &str) -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+/// Reads a figure of a process from `/proc`, in kilobytes.
+fn memory_kb(process: &str, name: &str) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix(name));
     let figure = line.and_then(|line| line.split_whitespace().nth(1));
     figure
@@ -183,13 +187,13 @@ fn memory_kb(name: &str) -> u64 {
 
 /// Measures a search that returns how many states it generated, and how many of them were distinct.
 fn measured(search: impl FnOnce() -> (usize, usize)) -> Reached {
-    let (begin_ms, before_kb) = (cpu_ms(), memory_kb("VmRSS"));
+    let (begin_ms, before_kb) = (cpu_ms(), memory_kb("self", "VmRSS"));
     let (generated, distinct) = search();
     Reached {
         generated: generated as u64,
         distinct: distinct as u64,
         cpu_ms: cpu_ms() - begin_ms,
-        most_kb: memory_kb("VmHWM"),
+        most_kb: memory_kb("self", "VmHWM"),
         before_kb,
     }
 }
@@ -300,6 +304,19 @@ fn main() -> io::Result<()> {
         "time",
         "B/state"
     );
+
+    let values = |flag| Vec::from_iter(arguments.iter().filter_map(|it| it.strip_prefix(flag)));
+    let (builds, examples) = (values("--build="), values("--stateright="));
+    if builds.is_empty() && examples.is_empty() {
+        return compare_designs(wanted);
+    }
+    binaries::compare_builds(&builds)?;
+    examples
+        .into_iter()
+        .try_for_each(binaries::stateright_paxos)
+}
+
+fn compare_designs(wanted: Option<&String>) -> io::Result<()> {
     let mut done: Vec<(&str, Reached)> = Vec::new();
 
     for design in DESIGNS {
