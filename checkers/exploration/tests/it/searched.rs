@@ -1,11 +1,8 @@
 //! Helpers that build a small cluster and search it to the end.
 
 use std::thread;
-use std::time::Duration;
 
-use tribunal_exploration::{
-    Budget, Found, QuestionError, SearchConfig, SearchError, SearchOptions, Timeouts, explore_with,
-};
+use tribunal_exploration::{Budget, Found, QuestionError, SearchConfig, Timeouts, explore};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::contract::{Configuration, with_fields};
 use tribunal_protocols::explored::Explored;
@@ -32,19 +29,12 @@ pub(crate) fn only(timer: &str, count: u8) -> Timeouts {
     }
 }
 
-/// Searches without a watcher. Exchanges stay whole, which keeps them small: `grains` tests the others.
+/// Searches without a watcher.
 pub(crate) fn searched(question: SearchConfig) -> Result<Found, QuestionError> {
-    let mut options = SearchOptions::default();
-    options.breaks = Some(0);
-
-    let searched = explore_with(question, &options, &mut |_| {
-        thread::park_timeout(Duration::from_millis(1));
+    explore(question, &mut |_| {
+        thread::yield_now();
         None
-    });
-    match searched {
-        Err(SearchError::Question(error)) => Err(error),
-        other => Ok(other.expect("it has no files or workers").0),
-    }
+    })
 }
 
 /// Searches within a budget that is known to be possible.

@@ -104,8 +104,17 @@ pub(super) fn messages(body: &Json) -> impl Iterator<Item = &str> {
 /// Returns whether a text has the random letters of a large value, which may spell anything.
 pub(super) fn is_large_value(text: &str) -> bool {
     const WORD_BYTES_MAX: usize = 200;
-    text.split(|it: char| !it.is_ascii_alphanumeric())
-        .any(|it| it.len() > WORD_BYTES_MAX)
+
+    // Stops within the word, which may have megabytes.
+    let mut length = 0;
+    text.bytes().any(|it| {
+        length = if it.is_ascii_alphanumeric() {
+            length + 1
+        } else {
+            0
+        };
+        length > WORD_BYTES_MAX
+    })
 }
 
 /// Returns whether the value of a field such as `error` reports one.
