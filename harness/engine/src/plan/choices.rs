@@ -20,8 +20,7 @@ const CALL_SITES: Period = Period { every: 2, first: 1 };
 /// The period is odd, so that runs of every fault profile test the installation.
 const INSTALLATION: Period = Period { every: 3, first: 1 };
 const STATED_TIMER: Period = Period { every: 4, first: 1 };
-/// Counted within a block. The first runs of a search need not wait for the trial of sizes, and the fourth has a calm
-/// profile, so that its values are acknowledged.
+/// Counted within a block. The first runs of a search need not wait for the trial of sizes.
 const LARGE_VALUES: Period = Period { every: 5, first: 3 };
 /// Counted among the rotations of a block. The first ones alternate with runs of single families, so they need all.
 const NARROW_ROTATION: Period = Period { every: 4, first: 3 };

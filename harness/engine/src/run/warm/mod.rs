@@ -58,6 +58,9 @@ const SHORT_BURST: usize = 6;
 /// A flood has this many times the clients of a long burst.
 const FLOOD_BURSTS: usize = 3;
 
+/// Large values make every later round expensive, so they wait until only this many are left.
+const LARGE_VALUE_ROUNDS: usize = 5;
+
 /// The time from the last round of a rotation to the end of its run.
 const AFTER_ROTATION_US: u64 = 10_000;
 
@@ -274,7 +277,7 @@ impl WarmRun {
         if traits.rotates {
             self.length_us /= 6;
         }
-        self.draw_large_values(value_bytes_max, now_us + self.length_us, &mut rng);
+        self.draw_large_values(value_bytes_max, faults.end_us, &mut rng);
         if self.reads_back() {
             self.load.lock().read_back.chance_ppm = traits.read_back_ppm;
         }
@@ -480,6 +483,10 @@ fn follow_rotation(load: &mut Load, nemesis: &mut Nemesis, context: &NemesisCont
     } else {
         u64::MAX
     };
+
+    if rotation.rounds_left() <= LARGE_VALUE_ROUNDS {
+        load.large_values.iter_mut().for_each(|it| it.0 = 0);
+    }
 
     let has_stalled = rotation.has_stalled();
     for request in std::mem::take(&mut rotation.requests)

@@ -156,6 +156,16 @@ impl Rotation {
         self.phase == Phase::Over
     }
 
+    /// Returns the number of rounds that a warm run has yet to begin.
+    pub(crate) fn rounds_left(&self) -> usize {
+        let count = if self.is_for_leaders {
+            LEADER_ROUNDS
+        } else {
+            ROUNDS
+        };
+        count.saturating_sub(self.rounds.len())
+    }
+
     pub(crate) fn has_stalled(&self) -> bool {
         self.has_stalled
     }
@@ -384,15 +394,10 @@ impl Rotation {
     ) -> Plan {
         let is_warm = run.allowed.time_scale_us.is_some();
         self.has_stalled = false;
-        let count = if self.is_for_leaders {
-            LEADER_ROUNDS
-        } else {
-            ROUNDS
-        };
         let is_complete = self
             .script
             .as_ref()
-            .map_or(is_warm && self.rounds.len() >= count, RoundScript::is_empty);
+            .map_or(is_warm && self.rounds_left() == 0, RoundScript::is_empty);
         if is_complete || at_us >= run.allowed.end_us {
             return self.finish(at_us);
         }
