@@ -117,7 +117,7 @@ impl Model for Checked {
             return;
         }
 
-        search.with_stepper(|stepper| {
+        search.with_stepper_unreported(|stepper| {
             stepper.make_room();
             let (state, mut route) = (queued.known_to(stepper), None);
             let generated = stepper.expand(&state, |_, number, next| {
@@ -207,6 +207,7 @@ fn finish(
 
     let checker = checker.join();
     let search = &checker.model().search;
+    search.workspaces.report(&search.coverage);
     // A stopped search does not ask for recovery, but the end of this path still has to be judged.
     search.stopped.store(false, Ordering::Relaxed);
     let path = checker.model().counterexample.get();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use cpu_time::ThreadTime;
 
 /// How many states a thread visits between two looks at its clock, each of which is a system call.
-const STATES_BETWEEN: u32 = 64;
+const STATES_BETWEEN: u32 = 256;
 
 thread_local! {
     /// The states that this thread has visited, and the nanoseconds of its time that are already counted. A search has

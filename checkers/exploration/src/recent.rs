@@ -1,24 +1,42 @@
-//! A small cache of the states that a thread has just generated.
+//! A cache of the states that a thread has just generated.
 //!
 //! Most repeated states follow soon after the first: `a b` and `b a` lead to the same state from neighbours in the queue.
-//! This cache fits in that of the processor, unlike the set of all states.
+//! A state that is found here is neither copied nor looked up in the set of all states.
 
-const SLOTS: usize = 1 << 13;
+/// The cache begins small, because most searches are, and grows with the search.
+const SLOTS_MIN: usize = 1 << 10;
+const SLOTS_MAX: usize = 1 << 17;
 
-/// The last fingerprint that fell into each slot.
-pub(super) struct RecentStates(Vec<u64>);
+pub(super) struct RecentStates {
+    /// The last fingerprint that fell into each slot. Their number is a power of two.
+    slots: Vec<u64>,
+    inserted: usize,
+}
 
 impl Default for RecentStates {
-    /// Fills each slot with a number that belongs to another.
     fn default() -> Self {
-        Self((1..=SLOTS as u64).collect())
+        Self::empty(SLOTS_MIN)
     }
 }
 
 impl RecentStates {
+    /// Fills each slot with a number that belongs to another.
+    fn empty(slots: usize) -> Self {
+        Self {
+            slots: (1..=slots as u64).collect(),
+            inserted: 0,
+        }
+    }
+
     /// Adds a fingerprint. Returns false only if it was added before.
     #[inline]
     pub(super) fn insert(&mut self, fingerprint: u64) -> bool {
-        std::mem::replace(&mut self.0[fingerprint as usize % SLOTS], fingerprint) != fingerprint
+        self.inserted += 1;
+        if self.inserted > self.slots.len() && self.slots.len() < SLOTS_MAX {
+            *self = Self::empty(2 * self.slots.len());
+        }
+
+        let index = fingerprint as usize & (self.slots.len() - 1);
+        std::mem::replace(&mut self.slots[index], fingerprint) != fingerprint
     }
 }

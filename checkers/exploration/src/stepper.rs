@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 
 use tribunal_checkers::properties::Monitor;
 
-use super::coverage::StepCounts;
 use super::search::Search;
 use super::snapshot::{CheckerState, Snapshot};
 use super::state::{PackedAction, SearchState};
@@ -20,8 +19,6 @@ use super::workspace::{Ancestor, Scratch, Workspace};
 pub(super) struct Stepper<'a> {
     pub(super) search: &'a Search,
     pub(super) tables: &'a mut Workspace,
-    /// The actions that are not in the search's totals yet.
-    pub(super) step_counts: StepCounts,
     /// A bit for each probe that the last action hit.
     pub(super) probes: u64,
 }
@@ -29,17 +26,21 @@ pub(super) struct Stepper<'a> {
 impl Search {
     /// Lends this thread a stepper, and adds its counts to the totals afterwards. Calls must not be nested.
     pub(super) fn with_stepper<T>(&self, work: impl FnOnce(&mut Stepper<'_>) -> T) -> T {
+        self.with_stepper_unreported(|stepper| {
+            let result = work(stepper);
+            stepper.tables.report(&self.coverage);
+            result
+        })
+    }
+
+    /// The same for very short work. Its counts stay in the tables until [all report](super::workspace::Workspaces::report).
+    pub(super) fn with_stepper_unreported<T>(&self, work: impl FnOnce(&mut Stepper<'_>) -> T) -> T {
         let mut slot = self.workspaces.lock();
-        let mut stepper = Stepper {
+        work(&mut Stepper {
             search: self,
             tables: slot.get_or_insert_with(|| self.new_workspace()),
-            step_counts: StepCounts::default(),
             probes: 0,
-        };
-
-        let result = work(&mut stepper);
-        stepper.report();
-        result
+        })
     }
 
     /// Returns the first state.
@@ -97,19 +98,10 @@ impl Search {
 }
 
 impl Stepper<'_> {
-    fn report(&mut self) {
-        let coverage = &self.search.coverage;
-        coverage.add_steps(&std::mem::take(&mut self.step_counts));
-        for id in self.tables.scratch.unreported.drain(..) {
-            let outcome = &mut self.tables.judgements.outcomes[id];
-            coverage.add_tests(&outcome.tested, std::mem::take(&mut outcome.unreported));
-        }
-    }
-
     /// Empties the tables if they are full. Then they [know](Self::knows) no earlier state.
     pub(super) fn make_room(&mut self) {
         if self.tables.bytes() > self.search.workspaces.bytes_max {
-            self.report();
+            self.tables.report(&self.search.coverage);
             *self.tables = self.search.new_workspace();
         }
     }

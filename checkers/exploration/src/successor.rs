@@ -76,7 +76,8 @@ impl Stepper<'_> {
         }
 
         scratch.count(judgement.outcome, outcome);
-        self.step_counts
+        scratch
+            .step_counts
             .count(action, &cluster.steps[action.step].step);
         search.coverage.see_probes(cluster.nodes.edges[edge].probes);
         true
@@ -245,9 +246,9 @@ impl Stepper<'_> {
 
     /// Adds the last action to the coverage.
     fn count(&mut self, state: &SearchState, action: &PackedAction) {
-        let (coverage, tables) = (&self.search.coverage, &*self.tables);
+        let (coverage, tables) = (&self.search.coverage, &mut *self.tables);
         let (entry, next) = (&tables.cluster.steps[action.step], &tables.scratch.next);
-        self.step_counts.count(action, &entry.step);
+        tables.scratch.step_counts.count(action, &entry.step);
         coverage.see_probes(self.probes);
         if next.milestones != state.milestones {
             coverage.see_milestones(&tables.histories.milestones[next.milestones]);
@@ -258,15 +259,15 @@ impl Stepper<'_> {
         if next.used != state.used {
             peaks.see_budget(&next.used);
         }
-        if action.delayed.is_some() {
-            peaks.see_late(self.late_packets(state) + 1);
-        }
         match entry.step {
             Step::Fire { node, .. } if !self.search.runner.is_service(node) => {
                 peaks.see_timeout(entry.timer_kind)
             }
             Step::Restart { .. } => peaks.see_restart(),
             _ => {}
+        }
+        if action.delayed.is_some() {
+            peaks.see_late(self.late_packets(state) + 1);
         }
     }
 
@@ -330,7 +331,8 @@ impl Stepper<'_> {
         used.drops += u8::try_from(action.muted.len()).unwrap_or(u8::MAX) + u8::from(action.loses);
         used.crashes += u8::from(action.crash.is_some());
         used.duplicates += u8::from(action.duplicated.is_some());
-        used.breaks += u8::from(action.breaks_after.is_some() && search.breaks.is_some());
+        used.breaks +=
+            u8::from(action.breaks_after.is_some() && search.breaks.is_some());
 
         for entry in std::iter::successors(Some(&steps[action.step]), |it| Some(&steps[it.inner?]))
         {

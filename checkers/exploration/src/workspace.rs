@@ -10,6 +10,7 @@ use tribunal_checkers::properties::PropertyInfo;
 use tribunal_histories::{NodeId, fingerprint};
 use tribunal_protocols::Step;
 
+use super::coverage::{Coverage, StepCounts};
 use super::exchange::Buffers;
 use super::recent::RecentStates;
 use super::state::{PackedAction, SearchState};
@@ -54,7 +55,8 @@ pub(super) struct Scratch {
     pub(super) actions: Vec<Vec<PackedAction>>,
     pub(super) recent: RecentStates,
     pub(super) nodes: Vec<NodeStateId>,
-    /// The outcomes with occurrences that are not in the search's totals yet.
+    /// The actions, and the outcomes with occurrences, that are not in the search's totals yet.
+    pub(super) step_counts: StepCounts,
     pub(super) unreported: Vec<Id<Outcome>>,
     /// The result of the last action.
     pub(super) next: SearchState,
@@ -80,6 +82,15 @@ pub(super) struct Ancestor {
 }
 
 impl Workspace {
+    /// Moves its counts to the totals of the search.
+    pub(super) fn report(&mut self, totals: &Coverage) {
+        totals.add_steps(&std::mem::take(&mut self.scratch.step_counts));
+        for id in self.scratch.unreported.drain(..) {
+            let outcome = &mut self.judgements.outcomes[id];
+            totals.add_tests(&outcome.tested, std::mem::take(&mut outcome.unreported));
+        }
+    }
+
     /// Estimates the memory that the tables take.
     pub(super) fn bytes(&self) -> usize {
         self.cluster.bytes()
@@ -128,11 +139,17 @@ impl Workspaces {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn for_each(&self, mut visit: impl FnMut(&Workspace)) {
+    /// Moves the counts of all threads to the totals of the search.
+    #[cfg(feature = "stateright")]
+    pub(super) fn report(&self, totals: &Coverage) {
+        self.for_each(|workspace| workspace.report(totals));
+    }
+
+    fn for_each(&self, mut visit: impl FnMut(&mut Workspace)) {
         for slot in &self.slots {
             slot.lock()
                 .unwrap_or_else(PoisonError::into_inner)
-                .iter()
+                .iter_mut()
                 .for_each(&mut visit);
         }
     }
