@@ -354,10 +354,7 @@ impl Stepper<'_> {
         action: &PackedAction,
         actions: &mut Vec<PackedAction>,
     ) {
-        let may_break = self
-            .search
-            .breaks
-            .is_none_or(|most| state.used.breaks < most);
+        let may_break = state.used.breaks < self.search.breaks;
         let may_duplicate = state.used.duplicates < self.search.budget.duplicates;
         if !(may_break || may_duplicate) || self.try_action(state, action).is_none() {
             return;

@@ -124,6 +124,14 @@ pub enum Atomicity {
     Rounds,
 }
 
+impl Atomicity {
+    /// Returns whether an action may have many deliveries, and so can break off.
+    #[doc(hidden)]
+    pub fn can_break_off(self) -> bool {
+        !matches!(self, Self::Packets | Self::Answers)
+    }
+}
+
 /// How many timeouts may happen, by kind. The kind is the first word of a timer's name, such as `election`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Timeouts {

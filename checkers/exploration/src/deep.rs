@@ -158,8 +158,6 @@ impl DeepState {
         };
         let options = SearchOptions {
             unordered_disks: true,
-            // Broken exchanges would use up the few states before the second timeout.
-            breaks: Some(0),
             ..SearchOptions::default()
         };
         let mut search = search_from(self.first_state(), config, &options)?;

@@ -37,9 +37,9 @@ pub struct SearchOptions {
     /// The [states](SearchDetails::violating_state) whose violations do not end the search.
     #[doc(hidden)]
     pub excused: Vec<u64>,
-    /// The most exchanges on a path that break off after a delivery; `None` for any number.
+    /// The most exchanges on a path that break off after a delivery, or [`Self::ANY_BREAKS`].
     #[doc(hidden)]
-    pub breaks: Option<u8>,
+    pub breaks: u8,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
     #[doc(hidden)]
     pub goal: Option<Goal>,
@@ -50,6 +50,10 @@ pub struct SearchOptions {
 }
 
 impl SearchOptions {
+    /// Allows any number of exchanges to break off. States do not count them then.
+    #[doc(hidden)]
+    pub const ANY_BREAKS: u8 = u8::MAX;
+
     /// Returns whether this process makes the search together with others.
     #[doc(hidden)]
     pub fn has_workers(&self) -> bool {

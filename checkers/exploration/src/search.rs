@@ -68,7 +68,7 @@ pub(super) struct Search {
     /// See [`SearchOptions::unordered_disks`](super::SearchOptions::unordered_disks).
     pub(super) unordered_disks: bool,
     /// See [`SearchOptions::breaks`](super::SearchOptions::breaks).
-    pub(super) breaks: Option<u8>,
+    pub(super) breaks: u8,
     pub(super) goal: Option<Goal>,
     /// The memory that the whole search may take.
     pub(super) memory_bytes: usize,

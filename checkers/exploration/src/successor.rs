@@ -6,6 +6,7 @@ use tribunal_histories::{Kind, fingerprint};
 use tribunal_protocols::Step;
 use tribunal_protocols::cluster::Address;
 
+use super::options::SearchOptions;
 use super::runner::ActionResult;
 use super::state::{BudgetUsed, PackedAction, SearchState};
 use super::stepper::Stepper;
@@ -332,7 +333,7 @@ impl Stepper<'_> {
         used.crashes += u8::from(action.crash.is_some());
         used.duplicates += u8::from(action.duplicated.is_some());
         used.breaks +=
-            u8::from(action.breaks_after.is_some() && search.breaks.is_some());
+            u8::from(action.breaks_after.is_some() && search.breaks != SearchOptions::ANY_BREAKS);
 
         for entry in std::iter::successors(Some(&steps[action.step]), |it| Some(&steps[it.inner?]))
         {

@@ -38,7 +38,7 @@ fn a_default_search_finds_the_classic_bugs_of_its_headline() {
         ),
         // Single packets need 330,000 states for the first two of these, and wider bounds for the last.
         (
-            "raft --search log-matching",
+            "raft --search log-matching --breaks 0",
             "first-entries-always-fit heartbeat-truncates entries-at-boundary",
         ),
         (

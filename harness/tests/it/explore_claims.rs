@@ -125,3 +125,25 @@ fn a_condition_gets_its_shortest_trace() {
          64 {search} nonsense => a leader was elected"
     ));
 }
+
+#[test]
+fn broken_exchanges_follow_the_whole_ones_and_never_hold_up_a_pass() {
+    let search = format!("{ONE_TERM} --timeouts election=2,0 --grain exchanges");
+    let lost_vote =
+        format!("{search} --client 'write x 2' --crashes 1 --bugs RF5 --properties log-matching");
+    Place::new().run_all(&format!(
+        "1 {lost_vote} => --breaks 1
+         0 {lost_vote} --breaks 0 => no such step breaks off
+         0 {search} => exhausted with any number
+         0 {search} --max-states 150 => to exhaust them, add --breaks 1
+         2 {search} --max-states 150 --breaks any => state limit"
+    ));
+}
+
+#[test]
+fn a_bound_without_an_effect_is_refused() {
+    Place::new().run_all(&format!(
+        "64 {ONE_TERM} --breaks 1 => --grain exchanges
+         64 explore raft --search elections --crashes 1 => --crashes would have no effect"
+    ));
+}

@@ -17,7 +17,7 @@ planted_bugs! {
         "A proposer adopts a vote only if most promises report it, and otherwise waits for more promises."
         breaks ["PX5", "liveness"], minimum "5 nodes, 3 ballots [MC]; with 3 and 4 nodes it is only stuck",
         source "the other reading of the same notes", found by [Liveness, Scenario, Exploration],
-        explore "--nodes 5 --actors 2 --asks own --grain exchanges --breaks 0 --late 1 --op 'propose 1' --op 'propose 2' --ballots 6 --timeouts round=1 --set refusals=false --set votes_to_all=false --properties PX5";
+        explore "--nodes 5 --actors 2 --asks own --grain exchanges --late 1 --op 'propose 1' --op 'propose 2' --ballots 6 --timeouts round=1 --set refusals=false --set votes_to_all=false --properties PX5";
     ReportsIgnored "BP3" "reports-ignored"
         "A proposer proposes its own value, ignoring the votes in the promises."
         breaks ["PX5"], minimum "3 nodes, 2 ballots [MC]",

@@ -19,13 +19,13 @@ planted_bugs! {
         breaks ["TC6"], minimum "2 participants, 1 crash [MC]",
         source "Gray 1978: the commit record is the decision", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --grain exchanges --breaks 0 --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
+        explore "--nodes 2 --grain exchanges --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
     LogAfterSend "TP3" "log-after-send"
         "A coordinator tells its decision before it is on its disk."
         breaks ["TC6"], minimum "2 participants, 1 crash that loses unsynced writes [MC]",
         source "derived: write-ahead, the other way round", found by [Simulation, Exploration],
         hunt Hunt { seeds: 40, ..Hunt::USUAL },
-        explore "--nodes 2 --grain exchanges --breaks 0 --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
+        explore "--nodes 2 --grain exchanges --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
     AbortsInDoubt "TP4" "aborts-in-doubt"
         "A participant that voted yes and hears nothing aborts on its own."
         breaks ["TC8", "TC1", "linearizability"], minimum "2 participants, a lost message [MC]",
@@ -43,7 +43,7 @@ planted_bugs! {
         breaks ["TC5"], minimum "2 participants, 1 crash [MC]",
         source "horizontal-scaling-convex#101", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --grain exchanges --breaks 0 --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
+        explore "--nodes 2 --grain exchanges --op 'transfer a b 5' --timeouts 1 --crashes 1 --crash-within-steps";
     BackupTrustsSilence "TP7" "backup-trusts-silence"
         "A coordinator tells its decision without waiting for its backup, which aborts what it has not heard of."
         breaks ["TC8", "TC4"], minimum "2 participants, a slow message [MC]",

@@ -34,11 +34,7 @@ fn run(
     config: SearchConfig,
     options: &SearchOptions,
 ) -> Result<(Found, SearchDetails), SearchError> {
-    let options = SearchOptions {
-        breaks: Some(0),
-        ..options.clone()
-    };
-    explore_with(config, &options, &mut |_| {
+    explore_with(config, options, &mut |_| {
         thread::park_timeout(Duration::from_millis(1));
         None
     })

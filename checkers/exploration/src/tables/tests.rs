@@ -95,10 +95,17 @@ fn run(config: &SearchConfig, options: &SearchOptions) -> (Found, SearchDetails)
     explore_with(config.clone(), options, wait).unwrap()
 }
 
+fn with_breaks() -> SearchOptions {
+    SearchOptions {
+        breaks: SearchOptions::ANY_BREAKS,
+        ..SearchOptions::default()
+    }
+}
+
 fn by_levels() -> SearchOptions {
     SearchOptions {
         by_levels: true,
-        ..SearchOptions::default()
+        ..with_breaks()
     }
 }
 
@@ -193,7 +200,7 @@ impl Cloned {
 
 /// Requires the same states or the same shortest violation as a search that clones. Returns whether there is a violation.
 fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
-    let search = search_of(config.clone(), &SearchOptions::default()).unwrap();
+    let search = search_of(config.clone(), &with_breaks()).unwrap();
     let mut level = vec![Cloned::first(&search)];
     let mut seen = BTreeSet::from([level[0].fingerprint(&search.renamings)]);
     let (mut depth, mut violated) = (0, Vec::from_iter(level[0].violation(&search)));
@@ -216,7 +223,7 @@ fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
     }
 
     config.limits.depth = Some(depth);
-    let (found, _) = run(&config, &SearchOptions::default());
+    let (found, _) = run(&config, &with_breaks());
     match found.counterexample {
         Some(path) => assert!(
             violated.contains(&&*path.violated) && path.actions == depth,
@@ -323,7 +330,7 @@ fn every_grain_and_fault_does_the_same_on_a_real_cluster() {
                 ..config.budget
             };
 
-            let search = search_of(config, &SearchOptions::default()).unwrap();
+            let search = search_of(config, &with_breaks()).unwrap();
             (0..4).for_each(|walk| assert_same_walk(&search, walk));
         }
     }
@@ -407,15 +414,11 @@ fn counts_depend_neither_on_the_engine_nor_on_threads_or_memory() {
                 details.used,
             )
         };
-        let expected = counts(&config, SearchOptions::default());
+        let expected = counts(&config, with_breaks());
 
         config.threads = 3;
         config.strategy = Strategy::DepthFirst;
-        assert_eq!(
-            counts(&config, SearchOptions::default()),
-            expected,
-            "{grain:?}"
-        );
+        assert_eq!(counts(&config, with_breaks()), expected, "{grain:?}");
 
         config.strategy = Strategy::BreadthFirst;
         config.limits.memory_bytes = Some(0);
@@ -454,7 +457,7 @@ fn a_goal_gets_a_shortest_path() {
     let has_entry = |logs: &dyn Logs| logs.log(NodeId(2)).last_index() > 0;
     let options = SearchOptions {
         goal: Some(Goal::Holds(Arc::new(has_entry))),
-        ..SearchOptions::default()
+        ..with_breaks()
     };
 
     let path = run(&elections(3, 1), &options).0.counterexample.unwrap();

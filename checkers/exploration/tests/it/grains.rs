@@ -23,7 +23,7 @@ const COARSE: [Atomicity; 4] = [
 
 const NO_PRE_VOTE: &[(&str, &str)] = &[("pre_vote", "false")];
 
-fn finds(config: &SearchConfig, grain: Atomicity, breaks: Option<u8>) -> bool {
+fn finds(config: &SearchConfig, grain: Atomicity, breaks: u8) -> bool {
     let (mut config, mut options) = (config.clone(), SearchOptions::default());
     config.budget.grain = grain;
     (options.breaks, options.by_levels) = (breaks, true);
@@ -49,7 +49,7 @@ fn compare<N: Explored>(
     for bug in Protocol::named(N::NAME).unwrap().bugs {
         let mut config = SearchConfig::of(cluster::<N>(3, fields, Some(bug.id)), budget.clone());
         config.limits.states = Some(states);
-        if !finds(&config, Atomicity::Packets, None) {
+        if !finds(&config, Atomicity::Packets, 0) {
             continue;
         }
 
@@ -58,7 +58,7 @@ fn compare<N: Explored>(
         let grains = Vec::from_iter(
             COARSE
                 .into_iter()
-                .filter(|grain| !finds(&config, *grain, None)),
+                .filter(|grain| !finds(&config, *grain, SearchOptions::ANY_BREAKS)),
         );
         missed.extend((!grains.is_empty()).then(|| format!("{} {grains:?}", bug.id)));
     }
@@ -79,8 +79,8 @@ fn a_voter_may_miss_the_first_append_of_its_leader() {
     let mut config = SearchConfig::of(cluster::<Raft>(3, NO_PRE_VOTE, Some("RF5")), budget);
     config.properties.retain(|info| info.name == "log-matching");
 
-    assert!(!finds(&config, Atomicity::Exchanges, Some(0)));
-    assert!(finds(&config, Atomicity::Exchanges, None));
+    assert!(!finds(&config, Atomicity::Exchanges, 0));
+    assert!(finds(&config, Atomicity::Exchanges, 1));
 }
 
 #[test]

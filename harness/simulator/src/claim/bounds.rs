@@ -5,7 +5,7 @@
 
 use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Asked, Atomicity, Programs, Timeouts};
+use tribunal_exploration::{Asked, Atomicity, Programs, SearchOptions, Timeouts};
 use tribunal_report::claim::{Bound, Bounds};
 
 use super::search::{SearchSummary, Subject};
@@ -24,14 +24,20 @@ impl SearchSummary<'_> {
         Bounds { heading, rows }
     }
 
-    /// Returns the row of a limit on the exchanges that break off.
-    pub fn breaks(&self, breaks: u8) -> Bound {
-        let text = match (self.budget.grain, breaks) {
-            (Atomicity::Packets | Atomicity::Answers, _) => "no effect in this grain".to_owned(),
-            (_, 0) => "no such step breaks off".to_owned(),
-            _ => format!("up to {breaks} of these steps break off"),
+    /// Returns the row of the limit on exchanges that break off, if the grain has any.
+    pub fn breaks(&self, breaks: u8) -> Option<Bound> {
+        let (text, value) = match breaks {
+            0 => ("no such step breaks off".to_owned(), breaks.to_string()),
+            SearchOptions::ANY_BREAKS => {
+                ("any such step may break off".to_owned(), "any".to_owned())
+            }
+            _ => (
+                format!("up to {breaks} of these steps break off"),
+                breaks.to_string(),
+            ),
         };
-        Bound::new(text, self.flag("breaks", breaks))
+        let row = Bound::new(text, self.flag("breaks", value));
+        self.budget.grain.can_break_off().then_some(row)
     }
 
     fn cluster(&self) -> Vec<Bound> {

@@ -1,6 +1,6 @@
 //! Parses the bounds and reductions of a search.
 
-use tribunal_exploration::{Asked, Atomicity, KINDS_MAX, Reductions, Timeouts};
+use tribunal_exploration::{Asked, Atomicity, KINDS_MAX, Reductions, SearchOptions, Timeouts};
 use tribunal_simulator::explore::ExploreRequest;
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
@@ -27,6 +27,15 @@ pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
         return Err(format!("at most {KINDS_MAX} kinds of timers can be named"));
     }
     Ok(timeouts)
+}
+
+pub(super) fn breaks(text: &str) -> Result<u8, &'static str> {
+    match text {
+        "any" => Ok(SearchOptions::ANY_BREAKS),
+        number => number
+            .parse()
+            .map_err(|_| "expected a number up to 255, or `any`"),
+    }
 }
 
 pub(super) fn asked(text: &str) -> Result<Asked, String> {

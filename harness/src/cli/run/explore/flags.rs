@@ -25,7 +25,7 @@ use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, LIMITS, WithHelp};
 use crate::cli::plan::simulation;
 use crate::cli::plan::values::{named, seconds};
-use crate::cli::{Failure, MessageFormat, planted_bugs, seed};
+use crate::cli::{Failure, MessageFormat, Resolved, planted_bugs, seed};
 
 const HELP: Help = Help {
     examples: &[
@@ -303,8 +303,9 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "N")]
     pub(super) contacts: Option<u8>,
 
-    /// Maximum exchanges that break off, which loses their remaining packets [default: any; 1 for a program]
-    #[arg(long, value_name = "N", conflicts_with = "serve")]
+    /// Maximum exchanges that break off, which loses their remaining packets; a number or `any` [default: a
+    /// complete search with 0, then a limited one with more]
+    #[arg(long, value_name = "N", value_parser = bounds::breaks, conflicts_with = "serve")]
     pub(super) breaks: Option<u8>,
 
     /// Maximum packets in flight after their exchange has ended
@@ -510,6 +511,34 @@ impl Args {
         })
     }
 
+    /// Fails if `--search` would override a bound on the command line.
+    pub(super) fn check_named_search(&self, resolved: &Resolved) -> Result<(), Failure> {
+        let bounds = Bounds::augment_args(clap::Command::new("explore"));
+        let flags = bounds.get_arguments().filter_map(clap::Arg::get_long);
+        let typed = flags
+            .chain(["set"])
+            .find(|flag| *flag != "breaks" && resolved.is_typed(flag));
+
+        match typed {
+            Some(flag) if self.search.is_some() && !self.has_no_bounds() => {
+                Err(Failure::usage(format!(
+                    "--search has its own bounds, so --{flag} would have no effect; copy them from `tribunal list searches` instead"
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if `--breaks` would have no effect.
+    pub(super) fn check_breaks(&self) -> Result<(), Failure> {
+        if self.bounds.breaks > Some(0) && !self.bounds.grain.can_break_off() {
+            return Err(Failure::usage(
+                "--breaks needs a grain with exchanges; remove it, or add `--grain exchanges`",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the options that decide what is searched.
     pub(crate) fn options(&self) -> Result<SearchOptions, Failure> {
         if self.bounds.unordered_disks && self.bounds.sync != SyncMode::Explicit {
@@ -520,7 +549,10 @@ impl Args {
 
         let mut options = SearchOptions::default();
         options.unordered_disks = self.bounds.unordered_disks;
-        options.breaks = self.bounds.breaks;
+        options.breaks = self.bounds.breaks.unwrap_or(match self.strategy {
+            SearchOrder::Random => SearchOptions::ANY_BREAKS,
+            _ => 0,
+        });
         options.fairness = self.fairness.map(|assumption| match assumption {
             Assumption::Weak => Fairness::Weak,
             Assumption::SingleLeader => Fairness::SingleLeader,

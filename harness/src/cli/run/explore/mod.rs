@@ -2,6 +2,7 @@
 
 mod all;
 mod bounds;
+mod broken;
 mod deep;
 mod facts;
 mod flags;
@@ -90,7 +91,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     })?;
     check_operations(args, protocol)?;
     sometimes::probes(args, protocol)?;
+    args.check_named_search(resolved)?;
     let main = main_search(args, protocol)?;
+    if is_one_search {
+        main.check_breaks()?;
+    }
     if let Some(address) = args.serve {
         return serve::run(&main, protocol, address);
     }
@@ -131,12 +136,22 @@ fn one_search(
     let mut watcher = args.watcher(args.time);
     watcher.has_peers = options.has_workers();
     let mut searched = FinishedSearch::run(args, protocol, options, &mut watcher)?;
+    let mut broken = broken::search(args, &searched, &mut watcher)?;
     // Recommended searches have bounds within which leases are safe without a clock.
     if args.search.is_none() {
         searched.discount_expired_leases()?;
+        broken
+            .iter_mut()
+            .try_for_each(FinishedSearch::discount_expired_leases)?;
     }
+    let searched = broken
+        .take_if(|it| it.violated().is_some())
+        .unwrap_or(searched);
 
-    let mut outcome = Outcome::default();
+    let mut outcome = Outcome {
+        broken,
+        ..Outcome::default()
+    };
     if let Some((mut deep, count)) = deep.zip(count)
         && searched.decision(args).status.answer() == Answer::Valid
     {

@@ -13,7 +13,6 @@ use tribunal_report::{Fact, Report};
 use tribunal_simulator::claim::of_guided_runs;
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd};
 
-use super::deep;
 use super::facts::{self, checkpoint_folder, not_reached};
 use super::flags::Args;
 use super::long::SHARD_FILE;
@@ -21,6 +20,7 @@ use super::recommended::{SIZES, Totals};
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
 use super::sometimes::Witnesses;
+use super::{broken, deep};
 use crate::cli::report::publish::test_case;
 use crate::cli::{Exit, shown_name};
 
@@ -35,7 +35,9 @@ const KNOWN_FOR: [(&str, &str); 3] = [
 pub(super) struct Outcome {
     /// The search that the user chose, the one that found a violation, or else the default one.
     pub(super) main: Option<FinishedSearch>,
-    /// Its name, if it is a recommended search with a violation.
+    /// The same with exchanges that break off, if that has found no violation.
+    pub(super) broken: Option<FinishedSearch>,
+    /// The name of the main search, if it is a recommended search with a violation.
     pub(super) name: Option<String>,
     /// The totals of the recommended searches, if none of them found a violation.
     pub(super) totals: Option<Totals>,
@@ -68,7 +70,12 @@ impl Outcome {
         let mut witnesses = Witnesses::default();
         if violations.is_empty() {
             let others = self.totals.iter().flat_map(Totals::side_searches);
-            let searches = Vec::from_iter(self.main.iter().chain(others.map(|(_, it)| it)));
+            let searches = Vec::from_iter(
+                self.main
+                    .iter()
+                    .chain(&self.broken)
+                    .chain(others.map(|(_, it)| it)),
+            );
             witnesses = Witnesses::find(args, protocol, &searches)?;
         }
 
@@ -161,6 +168,7 @@ impl Outcome {
         if let Some(main) = &self.main {
             facts::describe(main, self.tested_by_any(), report);
         }
+        report.facts.extend(self.broken.iter().map(broken::fact));
         let of_all = self.totals.as_ref().map(|it| it.probes.iter().as_slice());
         if let Some(hit) = of_all.or(self.main.as_ref().map(|it| &it.explored.probes[..])) {
             report.statistics.extend(not_reached(protocol, hit));
@@ -246,6 +254,13 @@ impl Outcome {
             Some(main) => main.json(),
             None => json!({"protocol": protocol.name}),
         };
+        if let Some(searched) = &self.broken {
+            json["broken_exchanges"] = json!({
+                "breaks": searched.options.breaks,
+                "states": searched.states(),
+                "is_complete": searched.summary().is_complete,
+            });
+        }
         if let Some(coverage) = &self.deep {
             json["deep"] = json!(coverage);
         }

@@ -125,8 +125,9 @@ impl FinishedSearch {
     /// Returns the bounds, with the disks and the settings.
     pub(super) fn bounds(&self) -> Bounds {
         let mut bounds = self.summary().bounds();
-        let breaks = self.options.breaks.map(|it| self.summary().breaks(it));
-        bounds.rows.extend(breaks);
+        bounds
+            .rows
+            .extend(self.summary().breaks(self.options.breaks));
 
         let mut add = |text: &str, flag: &str| bounds.rows.push(Bound::new(text, flag));
         if self.request.sync == SyncMode::Explicit {

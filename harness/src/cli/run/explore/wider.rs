@@ -62,9 +62,9 @@ pub(super) fn neighbours(
             next.actors = Some(actors + 1)
         });
     }
-    if let Some(breaks) = bounds.breaks {
+    if bounds.grain.can_break_off() {
         add("one more broken exchange", &|next| {
-            next.breaks = Some(breaks.saturating_add(1))
+            next.breaks = Some(next.breaks.unwrap_or(0).saturating_add(1))
         });
     }
     add("one more crash", &|next| {

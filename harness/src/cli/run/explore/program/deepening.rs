@@ -85,7 +85,7 @@ impl<'a> Deepening<'a> {
         options: SearchOptions,
         explorer: &'a mut Explorer,
     ) -> Self {
-        let open = OpenBounds::new(&request, workload, resolved);
+        let open = OpenBounds::new(&request, args.bounds.breaks, workload, resolved);
         let usual = if open.are_any() && resolved.is_default("time") {
             DEFAULT_BUDGET
         } else {
@@ -140,6 +140,7 @@ impl<'a> Deepening<'a> {
                 .all(|done| done.clients() != it.attempt.clients())
         });
 
+        let mut cut_off = None;
         if self
             .last
             .as_ref()
@@ -148,6 +149,8 @@ impl<'a> Deepening<'a> {
             searches.extend(self.last);
         } else if has_failed || searches.is_empty() {
             searches = Vec::from_iter(self.last);
+        } else if !self.open.are_any() {
+            cut_off = self.last;
         }
         if searches.is_empty() && !unanswered.is_empty() {
             searches.push(unanswered.remove(0).attempt);
@@ -155,6 +158,7 @@ impl<'a> Deepening<'a> {
 
         Ok(Results {
             unanswered,
+            cut_off,
             searches,
             sample: self.sample,
             expects_failover,
@@ -193,12 +197,13 @@ impl<'a> Deepening<'a> {
         }
 
         let budget = self.open.budget(&series);
-        let request = ExploreRequest {
+        let mut request = ExploreRequest {
             budget: budget.clone(),
             ..self.request.clone()
         };
+        request.limits.states = request.limits.states.or(series.states_max);
         let mut options = self.options.clone();
-        options.breaks = options.breaks.or(series.breaks);
+        options.breaks = series.breaks;
 
         let mut label = counted(budget.operations.concat().len() as u64, "operation");
         if self.open.timeouts
@@ -227,8 +232,9 @@ impl<'a> Deepening<'a> {
         if attempt.is_complete() && is_read {
             let has_succeeded = !series.is_failover || reached.leaders > 1;
             self.unanswered.remove(&series.index);
+            let broken = self.open.break_off(&series, attempt.states());
             self.completed.push((series.clone(), attempt));
-            return self.open.raise(series, has_succeeded, &statistics);
+            return broken.or_else(|| self.open.raise(series, has_succeeded, &statistics));
         }
 
         if !attempt.unanswered().is_empty() {
@@ -271,7 +277,7 @@ impl<'a> Deepening<'a> {
                 Ok(Attempt {
                     budget,
                     searched,
-                    breaks: None,
+                    breaks: 0,
                     is_sample: true,
                 })
             },

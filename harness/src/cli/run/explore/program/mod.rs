@@ -122,7 +122,7 @@ fn check_flags(args: &Args, resolved: &Resolved) -> Result<(), Failure> {
             "the elections of a Maelstrom program are not known; use `--grain packets`, `answers` or `exchanges`",
         ));
     }
-    Ok(())
+    args.check_breaks()
 }
 
 fn config_of(

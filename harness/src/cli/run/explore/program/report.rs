@@ -110,7 +110,7 @@ fn json_of(
 ) -> serde_json::Value {
     json!({
         "budget": budget,
-        "breaks": breaks,
+        "breaks": budget.grain.can_break_off().then_some(breaks),
         "progress": searched.found.progress,
         "cut": searched.found.cut,
         "events": searched.details.events,
@@ -165,6 +165,13 @@ fn work(args: &Args, workload: &str, results: &Results) -> Vec<Fact> {
         };
         facts.push(Fact::new(label, describe(attempt, nodes)));
     }
+
+    facts.extend(
+        results
+            .cut_off
+            .iter()
+            .map(|it| Fact::new("cut off at", describe(it, nodes))),
+    );
 
     let with_events = searches
         .iter()

@@ -11,8 +11,8 @@ use tribunal_simulator::claim::{SearchSummary, Subject};
 /// A search, and the bounds that it had.
 pub(super) struct Attempt {
     pub(super) budget: Budget,
-    /// The most exchanges that broke off on a path; `None` for any number.
-    pub(super) breaks: Option<u8>,
+    /// The most exchanges that broke off on a path.
+    pub(super) breaks: u8,
     pub(super) searched: Searched,
     /// True if it begins with a random run.
     pub(super) is_sample: bool,
@@ -63,7 +63,7 @@ impl Attempt {
     pub(super) fn bounds(&self, nodes: usize) -> Bounds {
         let summary = self.summary(nodes);
         let mut bounds = summary.bounds();
-        bounds.rows.extend(self.breaks.map(|it| summary.breaks(it)));
+        bounds.rows.extend(summary.breaks(self.breaks));
         bounds
     }
 
@@ -72,7 +72,8 @@ impl Attempt {
         let (inner, outer) = (&self.budget, &other.budget);
         let mut clients = inner.operations.iter().zip(&outer.operations);
         inner.begin == outer.begin
-            && (inner.grain == outer.grain || outer.grain == Atomicity::Packets)
+            && (inner.grain == outer.grain && self.breaks <= other.breaks
+                || outer.grain == Atomicity::Packets)
             && inner.contacts.unwrap_or(u8::MAX) <= outer.contacts.unwrap_or(u8::MAX)
             && inner.operations.len() <= outer.operations.len()
             && clients.all(|(inner, outer)| outer.starts_with(inner))
@@ -103,6 +104,8 @@ pub(super) struct Results {
     /// The searches on which the verdict rests.
     pub(super) searches: Vec<Attempt>,
     pub(super) unanswered: Vec<Unanswered>,
+    /// The search with a broken exchange, if it has reached a limit.
+    pub(super) cut_off: Option<Attempt>,
     pub(super) sample: Sample,
     /// True if the bounds were chosen to reach a second leader.
     pub(super) expects_failover: bool,

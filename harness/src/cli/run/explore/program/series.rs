@@ -17,8 +17,12 @@ use crate::cli::Resolved;
 
 const TIMEOUTS_MAX: usize = 8;
 
-/// The default of `--breaks` for a program.
+/// The number of exchanges that break off on a path. Each multiplies the executions.
 const BREAKS: u8 = 1;
+
+/// With fixed bounds, such a search gets this many times the states of the one with whole exchanges, or this many states.
+const BROKEN_FACTOR: usize = 2;
+const BROKEN_STATES_MIN: usize = 1_000;
 
 /// If operations do not succeed with this many timeouts, more nodes become active first.
 const TIMEOUTS_TO_ANSWER: usize = 3;
@@ -43,6 +47,8 @@ pub(super) struct OpenBounds {
     pub(super) timeouts: bool,
     actors: bool,
     grain: bool,
+    /// The value of `--breaks`.
+    breaks: Option<u8>,
 }
 
 /// The next search of a series.
@@ -53,8 +59,10 @@ pub(super) struct Series {
     pub(super) weight: u32,
     /// The bounds that are the same in all its searches.
     fixed: Budget,
-    /// The most exchanges that break off on a path, unless the user sets it. Each multiplies the executions.
-    pub(super) breaks: Option<u8>,
+    /// The most exchanges that break off on a path.
+    pub(super) breaks: u8,
+    /// Its own limit of states, if the verdict does not need it to be complete.
+    pub(super) states_max: Option<usize>,
     /// The number of times that each [`Bound`] was raised.
     raised: [usize; 4],
     /// The timeouts that it reaches before it raises anything else.
@@ -71,7 +79,12 @@ pub(super) fn has_timers(statistics: &Statistics) -> bool {
 }
 
 impl OpenBounds {
-    pub(super) fn new(request: &ExploreRequest, workload: &str, resolved: &Resolved) -> Self {
+    pub(super) fn new(
+        request: &ExploreRequest,
+        breaks: Option<u8>,
+        workload: &str,
+        resolved: &Resolved,
+    ) -> Self {
         let mut clients = vec![request.budget.operations.clone()];
         if request.budget.operations.is_empty() {
             let defaults = Operations::of(workload).defaults.iter();
@@ -92,6 +105,7 @@ impl OpenBounds {
             given: request.budget.clone(),
             nodes: request.nodes,
             clients,
+            breaks,
             timeouts,
             actors: deepens && request.budget.actors.is_none(),
             grain: deepens && resolved.is_default("grain") && request.nodes > 1,
@@ -108,7 +122,9 @@ impl OpenBounds {
         let timeouts = opening.map_or(0, |it| it.election_timeouts + it.operation_timeouts);
         let finest = Series {
             weight: 1,
-            breaks: (self.given.grain == Atomicity::Exchanges).then_some(BREAKS),
+            breaks: self
+                .breaks
+                .unwrap_or(if self.are_any() { BREAKS } else { 0 }),
             fixed: self.given.clone(),
             raised: [0, timeouts, 0, 0],
             needs_timeouts: timeouts > 0,
@@ -118,7 +134,6 @@ impl OpenBounds {
         let mut all = vec![finest.clone()];
         if self.grain {
             all[0].fixed.grain = Atomicity::Exchanges;
-            all[0].breaks = Some(BREAKS);
             all.push(finest);
         }
         let failover = opening.and_then(|opening| self.failover(&all[0], opening));
@@ -152,13 +167,24 @@ impl OpenBounds {
 
         Some(Series {
             weight: FAILOVER_WEIGHT,
-            breaks: (fixed.grain == Atomicity::Exchanges).then_some(0),
+            breaks: self.breaks.unwrap_or(0),
             fixed,
             raised,
             // A write, an election, and a read.
             timeouts_first: opening.election_timeouts.max(1) + 2 * opening.operation_timeouts,
             is_failover: true,
             ..coarsest.clone()
+        })
+    }
+
+    /// Returns the search with a broken exchange that follows a complete one of this size, if the bounds are fixed.
+    pub(super) fn break_off(&self, whole: &Series, states: usize) -> Option<Series> {
+        let is_wanted =
+            self.breaks.is_none() && whole.breaks == 0 && whole.fixed.grain.can_break_off();
+        (is_wanted && !self.are_any()).then(|| Series {
+            breaks: BREAKS,
+            states_max: Some(BROKEN_STATES_MIN.max(BROKEN_FACTOR * states)),
+            ..whole.clone()
         })
     }
 
