@@ -3,7 +3,7 @@
 //! | round | from the initial state | deep states |
 //! |---|---|---|
 //! | 1 | each small search, up to 2,000 states | 20 |
-//! | 2 | those that were not completed, up to 32,000 states; those aimed at a harm; the default search | 80 |
+//! | 2 | those that were not completed, up to 32,000 states or their own limit; those aimed at a harm; the default search | 80 |
 //! | later, with `--budget` | those that were not completed, four times as far; the large searches; and each completed one, [one step wider](super::wider) | more, by the size of the round before |
 //!
 //! Limits count states and not seconds, so the first two rounds search the same on every machine.
@@ -66,6 +66,8 @@ pub(super) struct Pending {
     args: Args,
     /// The limit of states of its next attempt. Only the default search has `usize::MAX`.
     states: usize,
+    /// Its limit in the second round.
+    second_states: usize,
 }
 
 /// The results of all searches from the initial state.
@@ -310,7 +312,9 @@ impl Widening for Rounds<'_> {
         self.deep_states = match round {
             1 => wanted / 5,
             2 => {
-                pending.iter_mut().for_each(|it| it.states = STATES[1]);
+                pending
+                    .iter_mut()
+                    .for_each(|it| it.states = it.second_states);
                 pending.extend_from_slice(&self.aimed);
                 pending.extend(self.large.next().map(|it| Pending {
                     states: usize::MAX,
@@ -436,10 +440,13 @@ impl Pending {
 
         // An aimed search fits its limit of states only with its own properties.
         let plain = Args::of_words(protocol.name, preset.flags)?;
+        let own_limit = plain
+            .max_states
+            .filter(|_| plain.strategy != SearchOrder::Random);
+        let has_all_properties = plain.properties.is_empty();
         let mut states = STATES[0];
-        if let Some(limit) = plain.max_states
-            && plain.strategy != SearchOrder::Random
-            && !plain.properties.is_empty()
+        if let Some(limit) = own_limit
+            && !has_all_properties
             && plain.properties.iter().all(|id| is_on(id))
         {
             args.properties = plain.properties;
@@ -450,6 +457,9 @@ impl Pending {
             wider: None,
             args,
             states,
+            second_states: own_limit
+                .filter(|_| has_all_properties)
+                .unwrap_or(STATES[1]),
         }))
     }
 
