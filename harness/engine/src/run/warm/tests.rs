@@ -201,3 +201,32 @@ fn a_scripted_rotation_follows_its_rounds_and_then_draws_from_its_families() {
         [(0, Fault::Pause { .. })]
     ));
 }
+
+#[test]
+fn an_election_is_counted_only_after_the_backlog() {
+    let first_trigger_us = |ending| {
+        let script = RoundScript {
+            scale_us: 80_000,
+            rounds: vec![RotationRound {
+                ending,
+                ..RotationRound::default()
+            }],
+            ..RoundScript::default()
+        };
+        let warm = warm_run("partition", usize::MAX);
+        let mut run = ScriptedRotation::new(warm.options.clone(), warm.generator(), script);
+
+        let mut nemesis = Nemesis::default();
+        (0..100_000).step_by(1_000).find(|&time_us| {
+            let context = NemesisContext {
+                time_us,
+                ..healthy()
+            };
+            run.poll(&mut nemesis, &context);
+            !nemesis.plan_ahead(&context).is_empty()
+        })
+    };
+
+    assert_eq!(first_trigger_us(Ending::Messages(3)), Some(0));
+    assert_eq!(first_trigger_us(Ending::Election(3)), Some(11_000));
+}
