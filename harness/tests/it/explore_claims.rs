@@ -147,3 +147,12 @@ fn a_bound_without_an_effect_is_refused() {
          64 explore raft --search elections --crashes 1 => --crashes would have no effect"
     ));
 }
+
+#[test]
+fn an_eventually_consistent_protocol_is_not_blamed_for_an_early_read() {
+    Place::new().run_all(
+        "2 explore gossip --timeouts 0 --client 'write x 1; read x' => --asks own
+         2 explore gossip --timeouts 0 --client 'write x 1; final-read x' => --finally
+         2 explore membership --timeouts 0 --client 'remove n3; read' => --finally",
+    );
+}

@@ -139,10 +139,10 @@ fn one_search(
     let mut broken = broken::search(args, &searched, &mut watcher)?;
     // Recommended searches have bounds within which leases are safe without a clock.
     if args.search.is_none() {
-        searched.discount_expired_leases()?;
+        searched.check_assumptions()?;
         broken
             .iter_mut()
-            .try_for_each(FinishedSearch::discount_expired_leases)?;
+            .try_for_each(FinishedSearch::check_assumptions)?;
     }
     let searched = broken
         .take_if(|it| it.violated().is_some())

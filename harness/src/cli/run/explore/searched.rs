@@ -9,7 +9,7 @@ use tribunal_engine::conclude::{Decision, Doubt, decide};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::util::command::quoted;
-use tribunal_exploration::{Cut, SearchDetails, SearchOptions, Strategy};
+use tribunal_exploration::{Asked, Cut, SearchDetails, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
 use tribunal_report::claim::{Bound, Bounds, Claim};
@@ -30,6 +30,9 @@ use crate::cli::{Failure, protocol_named, shown_name};
 
 /// The properties that a correct protocol violates if a lease may last for any time.
 const NEED_CLOCKS: [&str; 5] = ["RI17", "RI18", "MP5", "MP9", LINEARIZABILITY];
+
+const EARLY_FINAL_READ: &str =
+    "a final read came before the nodes had converged; move it from --client to --finally";
 
 pub(super) struct FinishedSearch {
     pub(super) protocol: &'static Protocol,
@@ -73,13 +76,39 @@ impl FinishedSearch {
         })
     }
 
-    /// Turns a violation into a doubt if it may only show that a search has no clock to end a lease.
-    pub(super) fn discount_expired_leases(&mut self) -> anyhow::Result<()> {
+    /// Returns an assumption of the violated property that these bounds do not meet.
+    fn unmet_assumption(&self) -> anyhow::Result<Option<&'static str>> {
         let config = config_of(runner(self.protocol).stepped()?, &self.request)?;
-        let needs_clocks = self.violated().is_some_and(|id| NEED_CLOCKS.contains(&id));
+        let budget = &self.request.budget;
+        let has = |function| {
+            budget
+                .operations
+                .iter()
+                .flatten()
+                .any(|it| it.starts_with(function))
+        };
+        let clients_move = budget.asked != Asked::Own
+            && budget.actors.unwrap_or(self.request.nodes) > 1
+            && budget.operations.iter().any(|it| it.len() > 1);
 
-        if needs_clocks && config.trusts_clocks() && self.request.bugs.is_empty() {
-            let why = "a lease may have outlasted its time, because a search has no clock; test leases with `simulate`";
+        Ok(match self.violated() {
+            Some(id) if NEED_CLOCKS.contains(&id) && config.trusts_clocks() => Some(
+                "a lease may have outlasted its time, because a search has no clock; test leases with `simulate`",
+            ),
+            Some("convergence") if has("final-read") => Some(EARLY_FINAL_READ),
+            Some("membership") if has("read") => Some(EARLY_FINAL_READ),
+            Some("convergence") if clients_move => {
+                Some("a client that changes its node may miss its own updates; add `--asks own`")
+            }
+            _ => None,
+        })
+    }
+
+    /// Turns a violation into a doubt if a correct protocol can have it within these bounds.
+    pub(super) fn check_assumptions(&mut self) -> anyhow::Result<()> {
+        if let Some(why) = self.unmet_assumption()?
+            && self.request.bugs.is_empty()
+        {
             self.explored = Exploration {
                 cut: Some(Cut::Stopped(why.to_owned())),
                 violated: None,
