@@ -133,10 +133,12 @@ fn broken_exchanges_follow_the_whole_ones_and_never_hold_up_a_pass() {
         format!("{search} --client 'write x 2' --crashes 1 --bugs RF5 --properties log-matching");
     Place::new().run_all(&format!(
         "1 {lost_vote} => --breaks 1
+         0 campaign plan night --shards 2 -- {lost_vote}
+         1 campaign run night => logs differ
          0 {lost_vote} --breaks 0 => no such step breaks off
          0 {search} => exhausted with any number
-         0 {search} --max-states 150 => to exhaust them, add --breaks 1
-         2 {search} --max-states 150 --breaks any => state limit"
+         0 {search} --max-states 50 => to exhaust them, add --breaks 1
+         2 {search} --max-states 50 --breaks any => state limit"
     ));
 }
 

@@ -144,9 +144,11 @@ fn one_search(
             .iter_mut()
             .try_for_each(FinishedSearch::check_assumptions)?;
     }
-    let searched = broken
-        .take_if(|it| it.violated().is_some())
-        .unwrap_or(searched);
+    if let Some(mut failed) = broken.take_if(|it| it.violated().is_some()) {
+        // A campaign repeats a shard that leaves no summary.
+        failed.details.shard = searched.details.shard;
+        searched = failed;
+    }
 
     let mut outcome = Outcome {
         broken,
