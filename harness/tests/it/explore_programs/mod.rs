@@ -200,3 +200,16 @@ fn no_option_is_ignored() {
          64 explore raft -- ./raft.py => need `tribunal explore maelstrom`",
     );
 }
+
+#[needs(python3, ptrace)]
+#[test]
+fn random_runs_restart_a_node_after_each_kind_of_update() {
+    let (place, flags) = (
+        place(),
+        format!("{REGISTER} --nodes 1 --crashes 1 --deep-states 1"),
+    );
+    explore(&place, &flags, "durable one-key volatile-cas")
+        .with(1)
+        .says("a random run");
+    place.run("replay").with(1).says("identical");
+}

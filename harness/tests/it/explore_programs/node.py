@@ -61,6 +61,10 @@ for line in sys.stdin:
         continue
     elif ("standby" in flags and me != "n0") or ("read-only-later" in flags and has_restarted and kind == "write"):
         reply = {"type": "error", "code": 11}
+    elif "write-once" in flags and kind == "write" and value is not None:
+        reply = {"type": "error", "code": 11}
+    elif "volatile-cas" in flags and kind == "cas" and body["from"] == value:
+        value = body["to"]
     elif kind == "cas" or ("one-key" in flags and body["key"] != 0):
         reply = {"type": "error", "code": 10}
     elif kind == "generate":

@@ -5,6 +5,7 @@ use std::iter::repeat_n;
 use tribunal_engine::plan::generator::Call;
 use tribunal_exploration::{Budget, Reached};
 use tribunal_histories::NodeId;
+use tribunal_protocols::{CrashLoss, Step};
 
 use super::super::members::{Members, Node};
 use super::super::solo::{History, Input};
@@ -127,6 +128,15 @@ impl Opening {
     }
 }
 
+/// Returns whether a node may crash before or during a search.
+pub(super) fn has_crashes(budget: &Budget) -> bool {
+    budget.crashes > 0
+        || budget
+            .begin
+            .iter()
+            .any(|it| it.trim().starts_with("restart"))
+}
+
 pub(super) fn fire(node: Node, times: usize) -> impl Iterator<Item = String> {
     repeat_n(format!("fire {node}"), times)
 }
@@ -160,6 +170,12 @@ pub(super) fn translate(
                 translated.push(words.join(" "));
             }
             (["fire", _], Some(node)) => translated.push(format!("fire {}", node.id)),
+            (["restart", _], Some(node)) => {
+                let (node, loss) = (node.id, CrashLoss::All);
+                translated.extend(
+                    [Step::Crash { node, loss }, Step::Restart { node }].map(|it| it.to_string()),
+                );
+            }
             (["isolate", _], Some(node)) => {
                 let all = Vec::from_iter(members.all().map(|it| it.id.to_string())).join(" ");
                 translated.extend([
@@ -173,7 +189,7 @@ pub(super) fn translate(
             }
             _ => {
                 return Err(format!(
-                    "`{step}` is not a step for --begin; expected `fire n0`, `invoke n0 OPERATION`, `isolate n0`, `heal`, `break 2`, `delay 2` or `release`"
+                    "`{step}` is not a step for --begin; expected `fire n0`, `invoke n0 OPERATION`, `restart n0`, `isolate n0`, `heal`, `break 2`, `delay 2` or `release`"
                 ));
             }
         }

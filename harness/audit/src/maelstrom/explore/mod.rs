@@ -124,7 +124,7 @@ impl Explorer {
     ) -> Result<Self, Failure> {
         let mut named = request.budget.timeouts.named.iter();
         let mut rules = Rules {
-            has_crashes: request.budget.crashes > 0,
+            has_crashes: beginnings::has_crashes(&request.budget),
             names_timers: named.any(|(name, _)| name != Programs::WAIT)
                 || Operations::of(setup.codec.name).final_read.is_some(),
             merges: true,
@@ -276,6 +276,10 @@ impl Explorer {
             operations: Operations::of(self.setup.codec.name),
             seed: self.setup.seed,
             may_reorder: !request.budget.in_order,
+            restarts: request
+                .budget
+                .crashes
+                .min(request.budget.restarts.unwrap_or(u8::MAX)),
         };
         let templates = runs.operations.templates;
 
@@ -287,7 +291,11 @@ impl Explorer {
             run.limits.states = Some(NEIGHBOURHOOD_STATES);
         }
 
-        let table = Table::new(&self.executions, Rules::default());
+        let rules = Rules {
+            has_crashes: beginnings::has_crashes(&run.budget),
+            ..Rules::default()
+        };
+        let table = Table::new(&self.executions, rules);
         let mut searched = self.visit_states(&table, &run, &by_levels(), watch)?;
         self.conclude(&table, &mut searched, watch)?;
         Ok((run.budget, searched))

@@ -19,6 +19,9 @@ const KINDS: u64 = 3;
 /// The hops after which those openings break off, in turn. A vote takes two, and four with a pre-vote.
 const OPENING_HOPS: [usize; 4] = [2, 4, 3, 1];
 
+/// If nodes may restart, each kind of update has a run that tests its durability. These follow the first contest.
+const FIRST_DURABILITY_RUN: u64 = KINDS;
+
 /// Other exchanges break off within two round trips.
 const HOPS_MAX: usize = 4;
 
@@ -30,6 +33,8 @@ pub(super) struct RandomRuns {
     pub(super) seed: u64,
     /// False if links keep the order of their packets.
     pub(super) may_reorder: bool,
+    /// The most restarts in one run.
+    pub(super) restarts: u8,
 }
 
 impl RandomRuns {
@@ -40,11 +45,21 @@ impl RandomRuns {
             draw: Draw::keyed(self.seed, Domain::Choice, number, 0),
             steps: Vec::new(),
             value: 0,
+            restarts_left: self.restarts,
             is_disturbed: !number.is_multiple_of(KINDS),
         };
 
         if number == 1 {
             run.tour();
+            return run.steps;
+        }
+
+        let updates = &self.operations.templates[..self.operations.templates.len() - 1];
+        if self.restarts > 0
+            && let Some(index) = number.checked_sub(FIRST_DURABILITY_RUN)
+            && let Some(update) = updates.get(index as usize)
+        {
+            run.durability(update);
             return run.steps;
         }
 
@@ -70,6 +85,7 @@ struct Run<'a> {
     steps: Vec<String>,
     /// The last value that was written.
     value: usize,
+    restarts_left: u8,
     /// True if exchanges break off, packets are late, and some operations use a second key.
     is_disturbed: bool,
 }
@@ -81,6 +97,33 @@ impl Run<'_> {
         self.steps.extend(opening.election());
         for operation in self.settings.operations.tour() {
             self.steps.extend(opening.invoke(opening.node, operation));
+        }
+    }
+
+    /// Updates a value that exists, and reads it after a restart.
+    fn durability(&mut self, update: &str) {
+        let RandomRuns {
+            opening,
+            operations,
+            ..
+        } = self.settings;
+        self.steps.extend(opening.election());
+        for (old, template) in [operations.templates[0], update].into_iter().enumerate() {
+            self.steps
+                .extend(opening.invoke(opening.node, &Operations::filled(template, old, old + 1)));
+        }
+
+        self.restart(opening.node);
+        self.steps.extend(opening.election());
+        let read = operations.templates[operations.templates.len() - 1];
+        self.steps.extend(opening.invoke(opening.node, read));
+    }
+
+    /// Restarts a node, if the bounds still allow that.
+    fn restart(&mut self, node: Node) {
+        if self.restarts_left > 0 {
+            self.restarts_left -= 1;
+            self.steps.push(format!("restart {node}"));
         }
     }
 
@@ -103,6 +146,7 @@ impl Run<'_> {
             self.steps
                 .extend([format!("break {}", hops * voters), timeout]);
         }
+        self.restart(nodes[(index + 2) % nodes.len()]);
 
         self.value += 1;
         let write = Operations::filled(operations.templates[0], 0, self.value);
@@ -156,6 +200,11 @@ impl Run<'_> {
 
         let mut active = opening.node;
         if !is_first {
+            if self.restarts_left > 0 && self.one_in(3) {
+                let node = *self.draw.pick(nodes);
+                self.restart(node);
+            }
+
             active = *self.draw.pick(nodes);
             // A candidate that has missed a term needs two attempts.
             let timeouts = opening.election_timeouts.max(1) * self.draw.index(3);

@@ -317,7 +317,7 @@ pub(super) struct Bounds {
     pub(super) silent_start: bool,
 
     /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. A program
-    /// takes `fire n0`, `invoke n0 write x 1`, `isolate n0`, `heal`, `break 2`, `delay 2` and `release`. Repeat the
+    /// takes `fire n0`, `invoke n0 write x 1`, `isolate n0`, `heal`, `restart n0`, `break 2`, `delay 2` and `release`. Repeat the
     /// flag for more steps. They count only towards --terms
     #[arg(long, value_name = "STEP")]
     pub(super) begin: Vec<String>,
