@@ -74,6 +74,9 @@ fn the_default_clients_need_every_operation_and_a_second_key() {
         .with(2)
         .says("`cas x 1 3` never succeeded")
         .says("no success");
+    explore(&place, flags, "volatile one-key write-once")
+        .with(2)
+        .says("`write x 100` never succeeded");
 }
 
 #[needs(python3, ptrace)]

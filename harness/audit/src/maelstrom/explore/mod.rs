@@ -232,7 +232,10 @@ impl Explorer {
 
     /// Returns whether an operation of this kind has succeeded on its key, in any search or run.
     pub fn has_succeeded(&self, operation: &str) -> bool {
-        call_of(operation).is_some_and(|call| self.successes.contains(&call))
+        call_of(operation).is_some_and(|call| {
+            self.successes
+                .contains(&call, operation == operations::OVERWRITE)
+        })
     }
 
     /// Sends operations to a node of a healthy cluster, and again after a restart if it `restarts`.

@@ -53,21 +53,25 @@ pub(super) struct Shared {
     pub(super) has_cut_loop: AtomicBool,
 }
 
-/// The functions and keys of the operations that have succeeded in any search or run.
+/// The functions, keys and values of the operations that have succeeded in any search or run.
 #[derive(Default)]
-pub(super) struct Successes(Mutex<BTreeSet<(&'static str, Value)>>);
+pub(super) struct Successes(Mutex<BTreeSet<(&'static str, Value, Value)>>);
 
 impl Successes {
-    fn lock(&self) -> MutexGuard<'_, BTreeSet<(&'static str, Value)>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<(&'static str, Value, Value)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn insert(&self, call: &Call) {
-        self.lock().insert((call.function, call.key.clone()));
+        self.lock()
+            .insert((call.function, call.key.clone(), call.value.clone()));
     }
 
-    pub(super) fn contains(&self, call: &Call) -> bool {
-        self.lock().contains(&(call.function, call.key.clone()))
+    /// Returns whether this function has succeeded on this key, with any value unless it `is_exact`.
+    pub(super) fn contains(&self, call: &Call, is_exact: bool) -> bool {
+        self.lock().iter().any(|(function, key, value)| {
+            (*function, key) == (call.function, &call.key) && (!is_exact || *value == call.value)
+        })
     }
 }
 

@@ -12,12 +12,18 @@ use tribunal_protocols::state_machine::{Action, Command};
 use super::super::codec::function;
 
 const REGISTER_TEMPLATES: &[&str] = &["write x NEW", "cas x OLD NEW", "read x"];
+
+/// No other operation has this value, so its success shows that a key can be written again.
+pub(super) const OVERWRITE: &str = "write x 100";
+
 const REGISTER_TOUR: &[&str] = &[
     "write x 1",
     "write y 2",
     "read x",
     "read y",
     "cas x 1 3",
+    "read x",
+    OVERWRITE,
     "read x",
 ];
 
