@@ -15,7 +15,7 @@ const SERVED_AFTER_FAILOVER: u64 = 4;
 const LEADERS_SHIFT: u32 = 3;
 
 /// The operations and micro-operations that write, and those that read.
-const WRITES: [&str; 10] = [
+const WRITES: [&str; 13] = [
     "write",
     "w",
     "cas",
@@ -26,6 +26,9 @@ const WRITES: [&str; 10] = [
     "add",
     "broadcast",
     "send",
+    "join",
+    "remove",
+    "take",
 ];
 const READS: [&str; 4] = ["read", "r", "local-read", "final-read"];
 

@@ -1,15 +1,15 @@
 //! The claim of a model checker: which properties hold, within which bounds, and under which faults.
 //!
 //! ```text
-//! property      applied  meaning
-//! log-matching   52,114  logs that have an entry with the same index and term are identical up to it
-//!
 //! bounds         set by
 //! terms up to 2  --terms 2
 //!
 //! coverage
 //! reordering  exhausted  every order of single packets
 //! five nodes  untested
+//!
+//! property      applied  meaning
+//! log-matching   52,114  logs that have an entry with the same index and term are identical up to it
 //! ```
 //!
 //! A claim is also stored in `verdict.json`, from which a campaign combines those of its shards.
@@ -166,15 +166,7 @@ impl Claim {
 
     /// Returns tables for plain text. A row has its aligned columns, and a last one that may be wrapped.
     pub(crate) fn tables(&self) -> Vec<Vec<(String, &str)>> {
-        let counts = self.properties.iter().map(|it| grouped(it.applied).len());
-        let digits = counts.fold("applied".len(), usize::max);
-        let properties = self.properties.iter().map(|it| {
-            let count = format!("{:>digits$}  ", grouped(it.applied));
-            (&*it.name, count, &*it.meaning)
-        });
-        let heading = ("property", format!("{:>digits$}  ", "applied"), "meaning");
-        let mut tables = vec![aligned(heading, properties)];
-
+        let mut tables = Vec::new();
         for Bounds { heading, rows } in &self.searches {
             let rows = rows.iter().map(|it| (&*it.text, String::new(), &*it.flag));
             tables.push(aligned((heading, String::new(), "set by"), rows));
@@ -185,6 +177,15 @@ impl Claim {
             (&*it.aspect, extent, &*it.detail)
         });
         tables.push(aligned(("coverage", String::new(), ""), coverage));
+
+        let counts = self.properties.iter().map(|it| grouped(it.applied).len());
+        let digits = counts.fold("applied".len(), usize::max);
+        let properties = self.properties.iter().map(|it| {
+            let count = format!("{:>digits$}  ", grouped(it.applied));
+            (&*it.name, count, &*it.meaning)
+        });
+        let heading = ("property", format!("{:>digits$}  ", "applied"), "meaning");
+        tables.push(aligned(heading, properties));
 
         tables.retain(|rows| rows.len() > 1);
         tables

@@ -188,6 +188,8 @@ impl SearchSummary<'_> {
             }
 
             let place = match self.budget.asked {
+                Asked::Any if self.actors() == 1 => self.node_name(0),
+                Asked::Any if self.actors() < self.nodes => "any of those nodes".to_owned(),
                 Asked::Any => "any node".to_owned(),
                 Asked::Own => self.node_name(index % self.actors()),
                 Asked::InTurn => "each node in turn".to_owned(),

@@ -132,6 +132,9 @@ impl SearchSummary<'_> {
         match (allowed, used) {
             (0, _) => needs(aspect, &self.flag(flag, 1)),
             (_, 0) => aspect.row(Extent::Untested, "none occurred"),
+            _ if self.budget.grain != Atomicity::Packets => {
+                self.occurred(aspect, format!("up to {used} per path of coarse steps"))
+            }
             _ => self.occurred(aspect, format!("up to {used} per path")),
         }
     }

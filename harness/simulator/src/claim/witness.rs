@@ -58,6 +58,9 @@ impl Witness {
         let (_, story) = story_of(protocol, &trace, Limits::default())?;
         let steps = counted(trace.end.steps as u64, "step");
         let mut rows = vec![format!("shortest trace to “{name}”: {steps}")];
+        if request.budget.grain.can_break_off() {
+            rows[0] += ", up to the end of that exchange; `--grain packets` may need fewer";
+        }
         rows.extend(table::of_story(&story));
         let name = name.to_owned();
         Ok(Ok(Self { name, trace, rows }))

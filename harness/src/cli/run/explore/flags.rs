@@ -114,7 +114,7 @@ pub(crate) struct Args {
     pub(super) properties: Vec<String>,
 
     /// Require that a built-in protocol reaches this condition, and show the shortest trace to it. Takes a part of its
-    /// text, such as 'stepped down'; an unknown one lists them all. Repeat the flag for more conditions
+    /// text, such as 'was elected'; an unknown one lists them all. Repeat the flag for more conditions
     #[arg(long, value_name = "CONDITION")]
     #[arg(conflicts_with_all = ["all_searches", "serve", "near", "shard", "worker", "command"])]
     pub(super) sometimes: Vec<String>,

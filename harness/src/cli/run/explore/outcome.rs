@@ -5,7 +5,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::{Atomicity, Shard};
+use tribunal_exploration::{Atomicity, SearchOptions, Shard};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::{Claim, Coverage, Extent, SMOKE_TEST_STATES, smoke_test};
 use tribunal_report::directory::write_json;
@@ -86,7 +86,7 @@ impl Outcome {
         {
             report.headline = self.headline().unwrap_or(report.headline);
             if main.options.shard.is_none() {
-                report.headline += &smoke_test(main.states());
+                report.headline += &smoke_test(self.complete_broken().unwrap_or(main).states());
                 reporter.publisher.conclusion["states"] = main.states().into();
             }
         }
@@ -104,6 +104,14 @@ impl Outcome {
             report.add_link("next", self.next_command(protocol));
         }
         Ok(reporter.finish(report, &json))
+    }
+
+    /// Returns the search with broken exchanges if it includes all of the main one. A shard claims only its own part.
+    fn complete_broken(&self) -> Option<&FinishedSearch> {
+        let is_whole = self.main.as_ref()?.options.shard.is_none();
+        self.broken
+            .as_ref()
+            .filter(|it| is_whole && it.summary().is_complete)
     }
 
     fn doubts(&self, args: &Args) -> Vec<Doubt> {
@@ -169,6 +177,10 @@ impl Outcome {
             facts::describe(main, self.tested_by_any(), report);
         }
         report.facts.extend(self.broken.iter().map(broken::fact));
+        if let Some(wider) = self.complete_broken() {
+            report.claim = wider.claim();
+        }
+
         let of_all = self.totals.as_ref().map(|it| it.probes.iter().as_slice());
         if let Some(hit) = of_all.or(self.main.as_ref().map(|it| &it.explored.probes[..])) {
             report.statistics.extend(not_reached(protocol, hit));
@@ -245,6 +257,17 @@ impl Outcome {
         if unfinished.is_some_and(|it| it.options.has_workers()) {
             return "the same command on all workers, with --checkpoint DIR --resume".to_owned();
         }
+        if self.totals.is_none()
+            && unfinished.is_some_and(|it| {
+                it.request
+                    .limits
+                    .time
+                    .is_some_and(|limit| it.elapsed >= limit)
+            })
+        {
+            return "the same command with a longer --budget, or with smaller bounds".to_owned();
+        }
+
         let protocol = shown_name(protocol.name);
         format!("{} explore {protocol} --budget 10m", program())
     }
@@ -256,7 +279,7 @@ impl Outcome {
         };
         if let Some(searched) = &self.broken {
             json["broken_exchanges"] = json!({
-                "breaks": searched.options.breaks,
+                "breaks": Some(searched.options.breaks).filter(|it| *it != SearchOptions::ANY_BREAKS),
                 "states": searched.states(),
                 "is_complete": searched.summary().is_complete,
             });

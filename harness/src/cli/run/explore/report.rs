@@ -164,6 +164,11 @@ impl<'a> Reporter<'a> {
     /// Stores the report, and prints it or its JSON.
     pub(super) fn finish(mut self, mut report: Report<'_>, json: &Value) -> Exit {
         let mut json = json.clone();
+        if json["answer"].is_null() {
+            json["answer"] = serde_json::json!(report.status.answer());
+        }
+        json["headline"] = report.headline.clone().into();
+
         if report.claim != Claim::default() {
             // The claim of a shard holds only together with those of the others.
             if self.args.long.shard.is_some() {

@@ -115,7 +115,7 @@ fn of_search(attempt: &Attempt, statistics: &Statistics) -> Vec<Doubt> {
     }
     doubts.extend(explore::doubts(cut, &searched.details, |cut| match cut {
         Cut::Unanswered(operations) => format!(
-            "`{}` never succeeded; allow more timeouts (--timeouts)",
+            "`{}` never succeeded; allow more timeouts (--timeouts), or choose operations that can",
             operations.join("`, `")
         ),
         _ => why_incomplete(cut),

@@ -148,7 +148,7 @@ fn work(args: &Args, workload: &str, results: &Results) -> Vec<Fact> {
         .find(|it| it.searched.counterexample.is_some())
     {
         facts.push(if failed.is_sample {
-            Fact::new("found by", "a random run with partitions and losses")
+            Fact::new("found by", "a random run with faults")
         } else {
             Fact::new("searched", describe(failed, nodes))
         });
@@ -224,11 +224,16 @@ fn add_claim(report: &mut Report<'_>, nodes: usize, results: &Results) {
 }
 
 fn sampled(sample: &Sample, words: &FamilyWords) -> Option<Fact> {
-    let text = format!(
-        "{} with network faults, and {} around {} of them, which is no proof; reached {}",
-        counted(sample.runs, "random run"),
-        counted(sample.states, "state"),
-        sample.deep_states,
+    let mut text = format!("{} with faults", counted(sample.runs, "random run"));
+    if sample.deep_states > 0 {
+        text += &format!(
+            ", and {} around {} of them",
+            counted(sample.states, "state"),
+            sample.deep_states
+        );
+    }
+    text += &format!(
+        ", which is no proof; reached {}",
         reached::in_words(sample.reached, words)
     );
     (sample.runs > 0).then(|| Fact::new("sampled", text))
