@@ -26,6 +26,7 @@ use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, FindingResult, PartResult};
+use super::sums;
 use crate::cli::{Exit, Failure};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
@@ -84,48 +85,6 @@ fn length(found: &FindingResult) -> (usize, u64) {
     let trace = found.trace.as_ref();
     let steps = trace.map_or(usize::MAX, |trace| trace.lines().count());
     (steps, found.finding["seed"].as_u64().unwrap_or(u64::MAX))
-}
-
-/// Adds numbers, including those in nested values. The entries of a list are counts of things. Two entries belong to
-/// the same thing if everything except their numbers is equal. Lists of runs are joined instead.
-fn add(sum: &mut Json, more: &Json) {
-    match (&mut *sum, more) {
-        (Json::Null, more) => *sum = more.clone(),
-        (Json::Number(one), Json::Number(other)) => {
-            let both = one.as_u64().zip(other.as_u64());
-            *sum = both.map_or(Json::Null, |(one, other)| (one + other).into());
-        }
-        (Json::Object(sum), Json::Object(more)) => {
-            for (name, more) in more {
-                add(sum.entry(name).or_insert(Json::Null), more);
-            }
-        }
-        (Json::Array(runs), Json::Array(more)) if more.iter().any(|it| it["seed"].is_u64()) => {
-            runs.extend_from_slice(more);
-            runs.sort_by_key(|run| (run["plan"].as_u64(), run["seed"].as_u64()));
-        }
-        (Json::Array(sum), Json::Array(more)) => {
-            for more in more {
-                match sum.iter_mut().find(|one| name_of(one) == name_of(more)) {
-                    Some(one) => add(one, more),
-                    None => sum.push(more.clone()),
-                }
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Returns an entry of a list without its numbers.
-fn name_of(entry: &Json) -> Json {
-    match entry {
-        Json::Object(fields) => {
-            let mut fields = fields.clone();
-            fields.retain(|_, value| !value.is_number());
-            Json::Object(fields)
-        }
-        other => other.clone(),
-    }
 }
 
 impl Merged {
@@ -304,7 +263,7 @@ impl Merged {
             *first = shard.min(*first);
         }
 
-        add(&mut self.totals, totals);
+        sums::add(&mut self.totals, totals);
         if part.findings.is_empty() && answer == Answer::Invalid {
             // Shards of earlier releases have only the text of a search.
             let found = FindingResult {
@@ -571,35 +530,4 @@ fn coverage(totals: &Json) -> Vec<String> {
     let hit = probes.filter(|probe| probe["runs"].as_u64() != Some(0));
     points.extend(hit.filter_map(|probe| Some(probe["probe"].as_str()?.to_owned())));
     points
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn seeds_are_listed_and_not_added() {
-        let [first, last] = [2, u64::MAX].map(|seed| json!({"plan": 0, "seed": seed}));
-        let mut sum = json!([last]);
-
-        add(&mut sum, &json!([first]));
-
-        assert_eq!(sum, json!([first, last]));
-    }
-
-    #[test]
-    fn counts_are_added_by_their_names_in_any_order() {
-        let one = json!({"runs": 2, "probes": [{"probe": "a", "runs": 1}], "notes": {"x": 1}});
-        let other =
-            json!({"runs": 3, "probes": [{"probe": "b", "runs": 2}, {"probe": "a", "runs": 1}]});
-        let sum = |parts: [&Json; 2]| {
-            let mut sum = Json::Null;
-            parts.into_iter().for_each(|part| add(&mut sum, part));
-            sum
-        };
-        let both = sum([&one, &other]);
-        assert_eq!(both["runs"], 5);
-        assert_eq!(both["probes"][0], json!({"probe": "a", "runs": 2}));
-        assert_eq!(sum([&other, &one])["notes"], both["notes"]);
-    }
 }

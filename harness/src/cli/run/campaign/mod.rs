@@ -14,6 +14,7 @@ mod numbers;
 mod plan;
 mod schedulers;
 mod shard;
+mod sums;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
