@@ -8,7 +8,7 @@
 //! cycle in it ([`cycles`]) counts only if the real cluster can repeat it [`REPEATS`] times. Otherwise a counter did
 //! matter, and the graph is built again with more exact counters.
 //!
-//! The graph uses neither symmetry nor sleep sets, and delivers packets that change nothing: each of these reductions
+//! The graph uses no symmetry, and delivers packets that change nothing: each of these reductions
 //! could hide a cycle, or make an unfair one look fair.
 
 mod counters;
