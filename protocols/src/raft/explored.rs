@@ -13,7 +13,7 @@ impl Explored for Raft {
             "--terms 2 --timeouts 3 --grain exchanges --late 1 --set pre_vote=true";
         "election-crash" "every order and loss of packets: 2 candidates in one term, a write, a crash"
             "--terms 1 --timeouts election=2,0 --op 'write x 1' --crashes 1 --set pre_vote=false --states 60000";
-        "failover-crash" "the same for an established leader and its rival"
+        "failover-crash" "a leader, its rival and a crash, packet by packet"
             "--terms 2 --begin 'fire n1 election' --timeouts election=1,0 --op 'write x 1' --crashes 1 --set pre_vote=false --states 60000";
         "4-nodes" "an even number of nodes"
             "--nodes 4 --terms 1 --timeouts 2 --grain exchanges --set pre_vote=false";

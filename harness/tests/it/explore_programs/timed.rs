@@ -121,7 +121,7 @@ fn random_runs_go_beyond_the_bounds() {
     .says("election-safety");
     explore(&place(), &format!("{flags} 9"), "elected broken")
         .with(1)
-        .says("a random run with partitions");
+        .says("a random run with faults");
 }
 
 #[needs(python3, ptrace)]
