@@ -62,7 +62,7 @@ for line in sys.stdin:
     elif ("standby" in flags and me != "n0") or ("read-only-later" in flags and has_restarted and kind == "write"):
         reply = {"type": "error", "code": 11}
     elif "write-once" in flags and kind == "write" and value is not None:
-        reply = {"type": "error", "code": 11}
+        reply = {"type": "error", "code": 11, "text": "already written"}
     elif "volatile-cas" in flags and kind == "cas" and body["from"] == value:
         value = body["to"]
     elif kind == "cas" or ("one-key" in flags and body["key"] != 0):
