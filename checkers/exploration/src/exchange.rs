@@ -11,7 +11,7 @@ use super::runner::{
     ActionResult, ActionRunner, Header, PacketFate, SearchAction, fate_after_election, initiator,
 };
 
-/// The most packets that one action delivers. Nodes with a bug may answer each other for ever.
+/// The most packets that one action delivers. Nodes with a bug may answer each other forever.
 const DELIVERIES_MAX: usize = 200;
 
 /// A cluster in some representation. It names a packet by the step that delivers it.

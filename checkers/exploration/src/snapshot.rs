@@ -8,7 +8,7 @@ use tribunal_protocols::cluster::{Cluster, Observer};
 
 use super::reached::Milestones;
 
-/// What the checkers remember of the path to a state.
+/// The checkers' memory of the path to a state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CheckerState {
     pub(super) monitor: Option<Monitor>,

@@ -22,7 +22,7 @@ const TIMEOUTS_MAX: usize = 40;
 /// A timeout counts this many times if it sends nothing, or if the request is refused after it.
 const FUTILE_WEIGHT: usize = 5;
 
-/// The most deliveries after one step. Nodes with a bug may answer each other for ever.
+/// The most deliveries after one step. Nodes with a bug may answer each other forever.
 const DELIVERIES_MAX: usize = 1_000;
 
 /// A way in which a node fails to serve clients.
