@@ -43,7 +43,6 @@ pub(crate) fn smaller(
     let mut smallest: Option<(Plan, u64)> = None;
     let mut tried = 0;
     let is_over = |tried| tried >= RUNS_MAX || stop();
-    // Events count only between two plans, so that the result does not depend on the order in which runs end.
     let events_left = Cell::new(plan.conditions.shrink_work.unwrap_or(u64::MAX));
 
     loop {

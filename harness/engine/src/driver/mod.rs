@@ -48,7 +48,7 @@ pub struct Test<'a> {
     pub requested: Requested,
     pub kept: &'a Kept,
     pub shrink: ShrinkLimits,
-    /// True if only the failure with the lowest seed is investigated.
+    /// True if no kept failure runs after one that still fails.
     pub first_failure_only: bool,
     pub accept_untested: &'a [Topic],
     pub interrupted: &'a AtomicBool,
@@ -199,11 +199,6 @@ impl Driver<'_> {
     fn investigate_by_property(&mut self, swept: &mut Sweep) -> Result<()> {
         let mut failures = Vec::from_iter(std::mem::take(&mut swept.failures).into_values());
         failures.retain(|(run, _)| !groups_failures(self.subjects[run.plan]));
-        if self.test.first_failure_only {
-            // Several workers may fail at once, and the result must not depend on that.
-            failures.sort_by_key(|(run, _)| *run);
-            failures.truncate(1);
-        }
 
         for (run, outcomes) in failures {
             let seeds = swept.seeds_violating(&outcomes.violated);

@@ -4,17 +4,21 @@
 //!
 //! 1. One worker begins seed 0, and the other seed 1. Each run has its own runtime.
 //! 2. Seed 1 ends first. Its worker sends the outcome to the caller's thread and begins seed 2.
-//! 3. The caller's thread adds the outcome to the total, and looks at the clock. Seed 0 has exceeded its time limit, so
-//!    it is stopped and counts as Unknown.
+//! 3. The caller's thread holds that outcome back, and looks at the clock. Seed 0 has exceeded its time limit, so it is
+//!    stopped and counts as Unknown. Then seed 1 counts.
+//!
+//! Runs count in the order in which they began, and none counts after the one that ends the sweep. So the result is the
+//! same for any number of jobs, and under any load.
 //!
 //! Only the caller's thread reads a real clock: inside a run, time is simulated.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -125,8 +129,15 @@ impl Sweep {
 enum Message {
     /// A run has begun. Setting the flag stops it.
     Began(Arc<AtomicBool>),
-    /// A run has ended. In a search, it has a number, and counts after all runs with lower numbers.
-    Ended(Option<u64>, Ended),
+    /// The run with this number has ended.
+    Ended(u64, Ended),
+}
+
+/// Numbers the runs as they begin.
+struct Queue {
+    begun: u64,
+    /// Holds a permit for each run that may still begin before another one has been counted.
+    permits: Receiver<()>,
 }
 
 /// What the workers and the caller's thread share.
@@ -141,14 +152,16 @@ struct SweepState<'a> {
     interrupted: &'a AtomicBool,
     guide: Guide,
     is_search: bool,
-    /// How many runs have begun.
-    begun: AtomicU64,
+    queue: Mutex<Queue>,
     /// True once no further run may begin.
     closed: AtomicBool,
 }
 
 /// How often the caller's thread looks at the clock, at least.
 const TICK: Duration = Duration::from_millis(50);
+
+/// How many runs each worker may be ahead of the count. This bounds the histories that wait in memory for a slow run.
+const LEAD_PER_JOB: usize = 64;
 
 /// The stack of a worker. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
@@ -207,6 +220,8 @@ pub fn sweep_within(
     } else {
         Guide::new(options.seeds.start, subjects.len() - fixed)
     };
+
+    let (order, permits) = RunOrder::with_lead(LEAD_PER_JOB * jobs);
     let shared = &SweepState {
         subjects,
         descriptions,
@@ -217,7 +232,7 @@ pub fn sweep_within(
         interrupted,
         guide,
         is_search,
-        begun: AtomicU64::new(0),
+        queue: Mutex::new(Queue { begun: 0, permits }),
         closed: AtomicBool::new(false),
     };
 
@@ -236,7 +251,7 @@ pub fn sweep_within(
 
         // The receiver ends when the last worker has dropped its sender.
         drop(sender);
-        collect(shared, &receiver, watch)
+        collect(shared, receiver, order, watch)
     })
 }
 
@@ -255,12 +270,23 @@ impl SweepState<'_> {
         self.options.ends_with(ended) || self.is_search && is_counted && has_failed
     }
 
-    /// Returns the next run to begin, if there is one, with its turn if the guide has chosen it.
-    fn next_run(&self) -> Option<(Run, Option<Turn>)> {
+    /// Returns the next run to begin, if there is one, with its number, and its turn if the guide has chosen it.
+    fn next_run(&self) -> Option<(u64, Run, Option<Turn>)> {
+        // The lock is held while the guide chooses, so that its turns have the order of the numbers.
+        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        queue.permits.recv().ok()?;
+
+        let number = queue.begun;
+        let (run, turn) = self.choose(number)?;
+        queue.begun += 1;
+        Some((number, run, turn))
+    }
+
+    /// Returns the run that follows `begun` others, unless the sweep ends there.
+    fn choose(&self, begun: u64) -> Option<(Run, Option<Turn>)> {
         if self.closed.load(Ordering::Relaxed) {
             return None;
         }
-        let begun = self.begun.fetch_add(1, Ordering::Relaxed);
         // An audit may have made its first run before the sweep, and an interrupt must not lose that.
         let may_exist = begun == 0
             && matches!(self.subjects[0].repeat(), Repeat::Script(it) if it.has_real_programs());
@@ -305,7 +331,7 @@ impl SweepState<'_> {
 
 /// Runs one seed after another.
 fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
-    while let Some((run, turn)) = shared.next_run() {
+    while let Some((number, run, turn)) = shared.next_run() {
         // If nobody listens any more, the run ends at once. It cannot be left out, because others may wait for its turn.
         let overdue = Arc::new(AtomicBool::new(false));
         if sender.send(Message::Began(overdue.clone())).is_err() {
@@ -313,8 +339,6 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         }
         let stop = || shared.interrupted.load(Ordering::Relaxed) || overdue.load(Ordering::Relaxed);
         let subject = shared.subjects[run.plan];
-        let searching = turn.as_ref().filter(|_| shared.is_search);
-        let number = searching.map(|turn| turn.number);
         let (ended, feedback) = attempt(subject, run, shared.options.twice_every, &stop);
         if let Some(turn) = turn {
             let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
@@ -409,7 +433,12 @@ fn now() -> Instant {
 }
 
 /// Adds up the finished runs, and stops those that take too long.
-fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Watch<'_>) -> Sweep {
+fn collect(
+    shared: &SweepState<'_>,
+    receiver: Receiver<Message>,
+    mut order: RunOrder,
+    watch: &mut Watch<'_>,
+) -> Sweep {
     let Options {
         run_limit, budget, ..
     } = *shared.options;
@@ -419,7 +448,6 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
     let mut finish = Finish::Complete;
     let mut running: Vec<(Instant, Arc<AtomicBool>)> = Vec::new();
 
-    let mut order = RunOrder::default();
     loop {
         match receiver.recv_timeout(TICK) {
             Ok(Message::Began(overdue)) => running.push((now(), overdue)),
@@ -428,9 +456,7 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
             Err(RecvTimeoutError::Disconnected) => break,
         }
 
-        // A search ends at the same run on any number of threads, so the runs after that one do not count.
-        let is_over = |finish| shared.is_search && finish == Finish::Found;
-        while !is_over(finish)
+        while finish != Finish::Found
             && let Some(ended) = order.next()
         {
             if is_cut_short(shared, &ended) {
@@ -445,6 +471,7 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
             if watch(&ended, &totals).is_break() || shared.ends_with(&ended) {
                 finish = Finish::Found;
                 shared.closed.store(true, Ordering::Relaxed);
+                order.close();
             }
 
             if let Ok(outcomes) = ended.outcomes
@@ -458,7 +485,7 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
         running.retain(|(_, overdue)| Arc::strong_count(overdue) > 1);
         for (began, overdue) in &running {
             overdue.store(
-                is_over(finish) || began.elapsed() > run_limit,
+                finish == Finish::Found || began.elapsed() > run_limit,
                 Ordering::Relaxed,
             );
         }
@@ -480,22 +507,48 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
     }
 }
 
-/// Puts the finished runs of a search into the order in which they began. Other runs keep the order in which they end.
-#[derive(Default)]
+/// Puts the finished runs into the order in which they began.
 struct RunOrder {
-    waiting: Vec<(u64, Ended)>,
+    waiting: BTreeMap<u64, Ended>,
     taken: u64,
+    /// Lets another run begin for each run that is taken. `None` once no more are taken.
+    permits: Option<Sender<()>>,
 }
 
 impl RunOrder {
-    fn add(&mut self, number: Option<u64>, ended: Ended) {
-        self.waiting.push((number.unwrap_or(self.taken), ended));
+    /// Returns an order that lets at most `lead` runs begin before one is taken, and the permits for them.
+    fn with_lead(lead: usize) -> (Self, Receiver<()>) {
+        let (sender, permits) = channel();
+        let order = Self {
+            waiting: BTreeMap::new(),
+            taken: 0,
+            permits: Some(sender),
+        };
+        (0..lead).for_each(|_| order.permit());
+        (order, permits)
+    }
+
+    fn permit(&self) {
+        if let Some(permits) = &self.permits {
+            // The queue outlives the order.
+            let _ = permits.send(());
+        }
+    }
+
+    fn add(&mut self, number: u64, ended: Ended) {
+        self.waiting.insert(number, ended);
     }
 
     fn next(&mut self) -> Option<Ended> {
-        let index = self.waiting.iter().position(|it| it.0 == self.taken)?;
+        let ended = self.waiting.remove(&self.taken)?;
         self.taken += 1;
-        Some(self.waiting.swap_remove(index).1)
+        self.permit();
+        Some(ended)
+    }
+
+    /// Releases the workers that wait for a permit.
+    fn close(&mut self) {
+        self.permits = None;
     }
 }
 
@@ -511,3 +564,6 @@ fn is_cut_short(shared: &SweepState<'_>, ended: &Ended) -> bool {
         .is_ok_and(|outcomes| outcomes.verdict.answer() == Answer::Unknown);
     undecided && shared.interrupted.load(Ordering::Relaxed)
 }
+
+#[cfg(test)]
+mod tests;

@@ -193,8 +193,7 @@ impl Totals {
         let group = match &outcomes.verdict.judgement {
             Judgement::Valid { .. } => {
                 self.valid += 1;
-                // Runs end in any order. The example is always that of the first seed, so that two sweeps print the
-                // same.
+                // The example is that of the lowest seed, which a search need not run first.
                 let is_first = |(first, _): &(Run, _)| *first > ended.run;
                 if self.example.as_ref().is_none_or(is_first) {
                     let sentences = outcomes.verdict.sentences.clone();

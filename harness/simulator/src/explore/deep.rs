@@ -254,19 +254,18 @@ impl DeepSearch {
             &options,
             &AtomicBool::new(false),
             &mut |ended, _| {
-                if failing.is_none() && stopped.is_none() {
-                    self.coverage.runs += 1;
-                    let fails = |run: &Outcomes| {
-                        run.verdict.answer() == Answer::Invalid
-                            && (self.checks_liveness || run.violated != LIVENESS)
-                    };
-                    failing = ended
-                        .outcomes
-                        .as_deref()
-                        .map_or(true, fails)
-                        .then_some(ended.run);
-                    stopped = watch(&self.coverage);
-                }
+                self.coverage.runs += 1;
+                let fails = |run: &Outcomes| {
+                    run.verdict.answer() == Answer::Invalid
+                        && (self.checks_liveness || run.violated != LIVENESS)
+                };
+                failing = ended
+                    .outcomes
+                    .as_deref()
+                    .map_or(true, fails)
+                    .then_some(ended.run);
+                stopped = watch(&self.coverage);
+
                 if failing.is_some() || stopped.is_some() {
                     ControlFlow::Break(())
                 } else {

@@ -43,7 +43,7 @@ struct State {
 
 /// A run that was chosen. Other threads wait until it is [finished](Guide::finish).
 pub(crate) struct Turn {
-    pub(crate) number: u64,
+    number: u64,
     pub(crate) choice: Choice,
 }
 
