@@ -40,7 +40,7 @@ pub struct Conditions {
     pub(crate) calls: Option<Calls>,
     /// True if the cluster must also answer each kind of update after the faults, and not only reads.
     pub(crate) ends_with_updates: bool,
-    /// The steps or events that the shrinking of a failure may take, if the work is limited.
+    /// The steps or events that the shrinking of a failure may take, instead of the default.
     pub(crate) shrink_work: Option<u64>,
 }
 

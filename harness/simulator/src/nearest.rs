@@ -56,8 +56,19 @@ pub fn shorten(
     stop: &dyn Fn() -> bool,
     watch: Watch<'_>,
 ) -> Result<Shrunk, ReplayError> {
+    let shrunk = shrink(protocol, trace, limits, stop)?;
+    search_shorter(protocol, shrunk, limits, states, watch)
+}
+
+/// Searches for shorter traces around a shrunk one, and shrinks the result.
+pub(crate) fn search_shorter(
+    protocol: &'static dyn Implementation,
+    mut shrunk: Shrunk,
+    limits: Limits,
+    states: Option<usize>,
+    watch: Watch<'_>,
+) -> Result<Shrunk, ReplayError> {
     let never = || false;
-    let mut shrunk = shrink(protocol, trace, limits, stop)?;
     let (mut shrinker, steps) = Shrinker::of(protocol, &shrunk.trace, limits, &never)?;
     let Some(mut failing) = shrinker.fails(&steps) else {
         return Ok(shrunk);

@@ -19,6 +19,7 @@ use tribunal_engine::judge::Outcomes;
 use tribunal_engine::plan::nemesis::{FAMILIES, Selection};
 use tribunal_engine::search::sweep::{Options, sweep};
 use tribunal_engine::subject::Subject;
+use tribunal_engine::subject::shrinking::Budget;
 
 use crate::plan::Plan;
 use crate::runner::runner;
@@ -33,17 +34,17 @@ const RUN_LIMIT: Duration = Duration::from_secs(10);
 const SEEDS_TRIED: u64 = 32;
 
 /// Searches for a smaller run that fails in the same way as a recorded one. Returns its size and its outcomes,
-/// with a trace. When `stop` returns true, returns the smallest run so far.
+/// with a trace. When the budget ends, returns the smallest run so far.
 pub(crate) fn smaller(
     plan: &Plan,
     outcomes: &Outcomes,
-    stop: &dyn Fn() -> bool,
+    Budget { work_max, stop, .. }: Budget<'_>,
 ) -> Option<(SmallerRun, Outcomes)> {
     let first = with_drawn_fields(plan, outcomes);
     let mut smallest: Option<(Plan, u64)> = None;
     let mut tried = 0;
     let is_over = |tried| tried >= RUNS_MAX || stop();
-    let events_left = Cell::new(plan.conditions.shrink_work.unwrap_or(u64::MAX));
+    let events_left = Cell::new(work_max);
 
     loop {
         let best = smallest.as_ref().map_or(&first, |(plan, _)| plan);

@@ -8,13 +8,14 @@ use tribunal_checkers::Limits;
 use tribunal_engine::investigate::finding::{Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
 use tribunal_engine::run::events::Story;
+use tribunal_engine::subject::shrinking::Budget;
 use tribunal_engine::subject::steps::{Effort, Narration, Steps};
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
 use tribunal_report::table;
 
 use crate::conditions::NOT_YET;
-use crate::nearest::{STATES_MAX, shorten, until};
+use crate::nearest::{STATES_MAX, search_shorter, until};
 use crate::no_return::point_of_no_return;
 use crate::plan::Plan;
 use crate::replay::{ReplayError, Replayed, replay_until};
@@ -29,6 +30,9 @@ const STEPS_MAX: usize = 100_000;
 /// How many steps are kept after the last answer of a run that is not live. After that, its nodes only repeat
 /// themselves.
 const REPEATED: usize = 2_500;
+
+/// The default limit on the steps of all candidates for a smaller failure.
+const SHRINK_STEPS: u64 = 4_000_000;
 
 impl Steps for Plan {
     fn replay(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Replay> {
@@ -46,26 +50,22 @@ impl Steps for Plan {
         )
     }
 
+    fn shrink_work(&self) -> u64 {
+        self.conditions.shrink_work.unwrap_or(SHRINK_STEPS)
+    }
+
     fn shrink(
         &self,
         trace: &Trace,
         effort: Effort,
-        stop: &dyn Fn() -> bool,
+        Budget { work_max, stop, .. }: Budget<'_>,
     ) -> Result<Option<(Trace, Shrinking)>> {
         let protocol = runner(self.protocol).stepped()?;
-        let shrunk = if effort == Effort::Search {
-            shorten(
-                protocol,
-                trace,
-                self.limits,
-                Some(STATES_MAX),
-                stop,
-                &mut until(stop),
-            )?
-        } else {
-            let steps_max = self.conditions.shrink_work.unwrap_or(u64::MAX);
-            shrink_within(protocol, trace, self.limits, stop, steps_max)?
-        };
+        let mut shrunk = shrink_within(protocol, trace, self.limits, stop, work_max)?;
+        if effort == Effort::Search && shrunk.minimal {
+            let states = Some(STATES_MAX);
+            shrunk = search_shorter(protocol, shrunk, self.limits, states, &mut until(stop))?;
+        }
         Ok(shrunk.into_result())
     }
 
@@ -97,9 +97,9 @@ impl Steps for Plan {
     fn smaller_run(
         &self,
         failing: &Outcomes,
-        stop: &dyn Fn() -> bool,
+        budget: Budget<'_>,
     ) -> Option<(SmallerRun, Outcomes)> {
-        smaller(self, failing, stop)
+        smaller(self, failing, budget)
     }
 }
 
@@ -210,7 +210,6 @@ mod tests {
     use std::cell::Cell;
 
     use tribunal_engine::investigate::Investigator;
-    use tribunal_engine::investigate::shrink::Budget;
     use tribunal_engine::judge::anomaly::Anomaly;
     use tribunal_engine::subject::Subject;
 
@@ -242,6 +241,33 @@ mod tests {
         assert!(finding.story.is_none() && finding.trace.is_some());
         assert_eq!(finding.replay, Replay::NotTried);
         assert!(asked.get() < 10, "{}", asked.get());
+    }
+
+    #[test]
+    fn shrinking_ends_after_the_same_work_each_time() {
+        let usual = Plan::named("raft", "register");
+        let plan = Plan {
+            bugs: usual.protocol.bugs_named(["RD1"]).unwrap(),
+            ..usual
+        };
+        let mut runs = (0..200).map(|seed| plan.run(seed, true, &|| false));
+        let trace = runs.find(|run| !run.violated.is_empty()).unwrap().trace;
+        let shrink = |work_max| {
+            let budget = Budget {
+                work_max,
+                ..Budget::until(&|| false)
+            };
+            let shrunk = plan.shrink(trace.as_ref().unwrap(), Effort::On, budget);
+            shrunk.unwrap().unwrap().1
+        };
+
+        let whole = shrink(plan.shrink_work());
+        let work = 3 * whole.from as u64;
+        let cut = shrink(work);
+
+        assert!(whole.minimal && !cut.minimal, "{whole:?} {cut:?}");
+        assert!(whole.to < cut.to && cut.tried < whole.tried);
+        assert_eq!(cut, shrink(work));
     }
 
     #[test]

@@ -77,11 +77,6 @@ impl Place {
             .env("NO_COLOR", "1")
             .env_remove("TRIBUNAL_REGRESSIONS")
             .env_remove("GITHUB_STEP_SUMMARY");
-
-        // The default budget is wall time, so a busy machine would report a partly shrunk trace.
-        if arguments.starts_with("simulate") {
-            command.env("TRIBUNAL_SHRINK_BUDGET", "20m");
-        }
         command
     }
 

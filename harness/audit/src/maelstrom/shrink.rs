@@ -12,6 +12,7 @@ use tribunal_engine::investigate::delta::{DeltaDebugging, groups};
 use tribunal_engine::judge::anomaly::Anomaly;
 use tribunal_engine::judge::level::convergence;
 use tribunal_engine::judge::takes_time;
+use tribunal_engine::subject::shrinking::Budget;
 use tribunal_histories::Trace;
 use tribunal_simulator::shrink::Shrunk;
 
@@ -25,6 +26,12 @@ use crate::platform::pinned::Pinned;
 
 /// If more deliveries than this are needed at the end, the nodes will never stop sending.
 const DELIVERIES_MAX: usize = 5_000;
+
+/// The default limit on the steps of all candidates together.
+pub(super) const SHRINK_STEPS: u64 = 400_000;
+
+/// The number of steps that starting the programs for a candidate counts as.
+const START_STEPS: u64 = 200;
 
 /// The symptoms that a smaller run must share with the original, besides the violated property.
 #[derive(Clone, Copy)]
@@ -49,15 +56,16 @@ struct AuditShrinker<'a> {
     violated: &'a str,
     /// What the original run showed, once it has been repeated.
     original: Option<Symptoms>,
-    stop: &'a dyn Fn() -> bool,
+    budget: Budget<'a>,
     tried: usize,
+    work: u64,
 }
 
-/// Reduces a failing trace. If `stop` ends it early, returns the smallest trace so far.
+/// Reduces a failing trace. If the budget ends first, returns the smallest trace so far.
 pub fn shrink(
     trace: &Trace,
     folder: PathBuf,
-    stop: &dyn Fn() -> bool,
+    budget: Budget<'_>,
 ) -> Result<Shrunk, ScriptError> {
     let (setup, steps) = setup_of(trace, folder)?;
     // Final reads would also be wrong without the timeouts before them.
@@ -70,8 +78,9 @@ pub fn shrink(
         setup,
         violated: &trace.end.violated,
         original: None,
-        stop,
+        budget,
         tried: 0,
+        work: 0,
     };
     let Some(mut best) = shrinker.fails(&steps) else {
         return Ok(Shrunk::of(steps.len(), trace.clone(), 1, false));
@@ -97,12 +106,16 @@ impl DeltaDebugging for AuditShrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        (self.stop)()
+        self.tried >= self.budget.attempts_max
+            || self.work >= self.budget.work_max
+            || (self.budget.stop)()
     }
 
     /// Takes those of the steps that are possible, up to the failure. Returns `None` if it does not fail.
     fn fails(&mut self, steps: &[Step]) -> Option<Self::Failing> {
         self.tried += 1;
+        self.work += START_STEPS + steps.len() as u64;
+
         let mut world = MaelstromWorld::new(self.setup.clone(), true);
         let mut taken = Vec::with_capacity(steps.len());
         let mut has_settled = !takes_time(self.violated);
@@ -121,7 +134,7 @@ impl DeltaDebugging for AuditShrinker<'_> {
             }
         }
 
-        let (history, judged) = judge(&world, self.stop);
+        let (history, judged) = judge(&world, self.budget.stop);
         if judged.answer() != Answer::Invalid
             || judged.violated != self.violated
             || judged.parts.iter().any(convergence::is_violated)

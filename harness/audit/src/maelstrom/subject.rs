@@ -11,6 +11,7 @@ use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::level::{Promise, convergence};
 use tribunal_engine::plan::nemesis::Selection;
+use tribunal_engine::subject::shrinking::Budget;
 use tribunal_engine::subject::steps::{Effort, Narration, Steps};
 use tribunal_engine::subject::{
     Artifacts, Description, DisabledFaults, HistoryCheck, Observed, Repeat, Setup, Subject,
@@ -22,7 +23,7 @@ use super::judge::EndedRun;
 use super::plan::Plan;
 use super::run::{make, run_from};
 use super::script::{SUBJECT, replay};
-use super::shrink::shrink;
+use super::shrink::{SHRINK_STEPS, shrink};
 use super::violation::PROTOCOL;
 use crate::ending::logs_in;
 use crate::world::JudgedApart;
@@ -132,11 +133,15 @@ impl Steps for Plan {
             .map_or(Replay::Identical, |step| Replay::Different(Some(step))))
     }
 
+    fn shrink_work(&self) -> u64 {
+        SHRINK_STEPS
+    }
+
     fn shrink(
         &self,
         trace: &Trace,
         _: Effort,
-        stop: &dyn Fn() -> bool,
+        budget: Budget<'_>,
     ) -> Result<Option<(Trace, Shrinking)>> {
         // Correct replicas would not converge either without some of their steps.
         if self.allows_stale_reads()
@@ -147,7 +152,7 @@ impl Steps for Plan {
             return Ok(None);
         }
         Ok(self
-            .in_scratch(|folder| shrink(trace, folder, stop))?
+            .in_scratch(|folder| shrink(trace, folder, budget))?
             .into_result())
     }
 

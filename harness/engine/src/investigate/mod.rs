@@ -148,10 +148,10 @@ impl Investigator<'_> {
         if self.effort != Effort::Off && !matches!(finding.replay, Replay::Different(_)) {
             if finding.replay == Replay::Identical
                 && let Some((shrunk, shrinking)) =
-                    steps.shrink(&trace, self.effort, self.budget.stop)?
+                    steps.shrink(&trace, self.effort, self.budget)?
             {
                 (trace, finding.shrinking) = (shrunk, Some(shrinking));
-            } else if let Some((smaller, run)) = steps.smaller_run(&finding.run, self.budget.stop) {
+            } else if let Some((smaller, run)) = steps.smaller_run(&finding.run, self.budget) {
                 trace = run.trace.context("the subject recorded no trace")?;
                 (finding.history, finding.verdict) = (run.history, run.verdict);
                 finding.smaller = Some(smaller);

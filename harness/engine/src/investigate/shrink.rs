@@ -16,7 +16,7 @@ mod odds;
 mod rounds;
 mod trials;
 
-pub use budget::Budget;
+pub use crate::subject::shrinking::Budget;
 pub use nearby::{Nearby, search_near};
 
 use std::collections::{BTreeMap, BTreeSet};

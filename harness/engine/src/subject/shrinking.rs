@@ -1,6 +1,34 @@
-//! Statistics on how a failing run was shrunk.
+//! The limits on shrinking a failing run, and statistics on the result.
 
 use serde::Serialize;
+
+/// The limits of an investigation.
+#[derive(Clone, Copy)]
+pub struct Budget<'a> {
+    /// The limit on runs of real programs, or of an async service.
+    pub attempts_max: usize,
+    /// The limit on the [work](crate::run::feedback::Feedback::work) of those runs, or on the steps of a trace's candidates.
+    pub work_max: u64,
+    /// Ends the shrinking, which keeps the smallest run so far.
+    pub stop: &'a dyn Fn() -> bool,
+    /// Ends the measurement of when that run went wrong.
+    pub is_spent: &'a dyn Fn() -> bool,
+    /// Ends everything, including the few runs that identify and describe the failure.
+    pub interrupted: &'a dyn Fn() -> bool,
+}
+
+impl<'a> Budget<'a> {
+    /// Returns a budget without any limit but `stop`.
+    pub fn until(stop: &'a dyn Fn() -> bool) -> Self {
+        Self {
+            attempts_max: usize::MAX,
+            work_max: u64::MAX,
+            stop,
+            is_spent: stop,
+            interrupted: stop,
+        }
+    }
+}
 
 /// How a run was shrunk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

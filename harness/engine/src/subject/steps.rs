@@ -6,7 +6,7 @@ use tribunal_histories::{History, Trace};
 
 use crate::judge::Outcomes;
 use crate::run::events::Story;
-use crate::subject::shrinking::{Shrinking, SmallerRun};
+use crate::subject::shrinking::{Budget, Shrinking, SmallerRun};
 
 /// How hard to shrink a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -29,6 +29,9 @@ pub trait Steps {
     /// If a step is not possible.
     fn replay(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Replay>;
 
+    /// Returns the default limit on the work of [`shrink`](Self::shrink) and [`smaller_run`](Self::smaller_run), in steps.
+    fn shrink_work(&self) -> u64;
+
     /// Removes steps from a failing trace. Returns `None` if its steps alone do not show the failure.
     ///
     /// # Errors
@@ -37,7 +40,7 @@ pub trait Steps {
         &self,
         trace: &Trace,
         effort: Effort,
-        stop: &dyn Fn() -> bool,
+        budget: Budget<'_>,
     ) -> Result<Option<(Trace, Shrinking)>>;
 
     /// Replays a trace and records the nodes after each step. Returns `None` if that would take too long, or if
@@ -51,7 +54,7 @@ pub trait Steps {
     fn smaller_run(
         &self,
         _failing: &Outcomes,
-        _stop: &dyn Fn() -> bool,
+        _budget: Budget<'_>,
     ) -> Option<(SmallerRun, Outcomes)> {
         None
     }

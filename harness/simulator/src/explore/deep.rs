@@ -17,7 +17,6 @@ use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::{LIVENESS, Outcomes, judges_ends};
 use tribunal_engine::search::sweep::{self, Run};
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
-use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
 use tribunal_histories::{Kind, Trace, TraceLine};
@@ -47,8 +46,8 @@ const EVENTS_BETWEEN: u64 = 20;
 /// The timeout of a run. Ordinary runs take milliseconds.
 const RUN_LIMIT: Duration = Duration::from_secs(10);
 
-/// The time limit for shrinking a failing run.
-const SHRINKING: Duration = Duration::from_secs(2);
+/// The limit on the steps of all candidates for a smaller failing run.
+const SHRINK_STEPS: u64 = 1_000_000;
 
 /// The coverage of the searches around deep states.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -279,15 +278,12 @@ impl DeepSearch {
 
         // A node that has panicked does so again here, as it would in any search.
         let outcomes = self.plans[plan].run(seed, false, &|| false);
-        let shrinking = Deadline::in_time(SHRINKING);
-        let describing = Deadline::in_time(2 * SHRINKING);
-        let stop = || shrinking.is_over();
         let investigator = Investigator {
             effort: Effort::On,
             progress: &|_| {},
             budget: Budget {
-                interrupted: &|| describing.is_over(),
-                ..Budget::until(&stop)
+                work_max: SHRINK_STEPS,
+                ..Budget::until(&|| false)
             },
             earlier: None,
         };

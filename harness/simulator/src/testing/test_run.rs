@@ -48,7 +48,7 @@ const UNDECIDED_MAX: usize = 3;
 const SHRINK: ShrinkLimits = ShrinkLimits {
     effort: Effort::On,
     budget: None,
-    runs: Some(usize::MAX),
+    runs: None,
     earlier: None,
 };
 

@@ -9,6 +9,7 @@ use tribunal_audit::world::recorded_audit;
 use tribunal_checkers::Limits;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::regression::file;
+use tribunal_engine::subject::shrinking::Budget;
 use tribunal_engine::util::command::{self};
 use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::log;
@@ -175,7 +176,7 @@ fn smallest(args: &Args, trace: &Trace) -> Result<Shrunk, Failure> {
     let stop = || interrupted() || deadline.is_over();
     // Similar runs of an audited program cannot be searched, because its state cannot be copied.
     if is_audit(trace) {
-        return in_scratch_folder(|folder| maelstrom::shrink(trace, folder, &stop));
+        return in_scratch_folder(|folder| maelstrom::shrink(trace, folder, Budget::until(&stop)));
     }
 
     let (protocol, limits) = (protocol_of(trace)?, Limits::default());

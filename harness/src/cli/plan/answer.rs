@@ -126,11 +126,11 @@ pub(crate) struct AnswerArgs {
     #[arg(env = "TRIBUNAL_SHRINK")]
     pub(crate) shrink: Effort,
 
-    /// Stop shrinking a failure after this time [default: 20s; in virtual time, a fixed amount of work, about a CPU-minute]
+    /// Stop shrinking a failure after this time [default: after a fixed amount of work, which does not depend on load]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
     pub(crate) shrink_budget: Option<Duration>,
 
-    /// Stop shrinking a failure of real programs after this many runs, instead of after a time [default: 100 with --runs]
+    /// Stop shrinking a failure of real programs after this many runs [default for a server: 100 with --runs]
     #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS")]
     pub(crate) shrink_runs: Option<usize>,
 

@@ -28,8 +28,8 @@ mod timing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
+use tribunal_engine::subject::shrinking;
 use tribunal_exploration::{
     Atomicity, Budget, Cut, Found, Programs, Progress, SearchConfig, SearchDetails, SearchOptions,
     SearchPath, Strategy, Timeouts, explore_with,
@@ -37,7 +37,6 @@ use tribunal_exploration::{
 use tribunal_histories::{NodeId, Trace};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_report::exit::Failure;
-use tribunal_report::progress::now;
 use tribunal_simulator::explore::{ExploreRequest, gap};
 
 use self::availability::Probe;
@@ -58,8 +57,8 @@ pub use super::solo::HORIZON;
 use super::solo::{History, Input, Pool};
 use crate::world::snapshots;
 
-/// How long a counterexample is shrunk. `tribunal shrink` can continue.
-const SHRINK_TIME: Duration = Duration::from_secs(30);
+/// The limit on attempts to shrink a counterexample. `tribunal shrink` can continue.
+const SHRINK_ATTEMPTS: usize = 100;
 
 /// The most counterexamples that need clock drift and that one search passes over, to find one that does not.
 const EXCUSED_MAX: usize = 24;
@@ -514,9 +513,12 @@ impl Explorer {
             return Ok((trace, Some(Excuse::ClockDrift)));
         }
 
-        let began = now();
-        let stop = || (self.interrupted)() || began.elapsed() > SHRINK_TIME;
-        let shrunk = shrink(&trace, self.setup.folder.clone(), &stop)?.trace;
+        let stop = || (self.interrupted)();
+        let budget = shrinking::Budget {
+            attempts_max: SHRINK_ATTEMPTS,
+            ..shrinking::Budget::until(&stop)
+        };
+        let shrunk = shrink(&trace, self.setup.folder.clone(), budget)?.trace;
         self.shrunk += 1;
 
         Ok(if !timing::depends_on_clocks(&shrunk, &self.setup)? {

@@ -1,4 +1,4 @@
-//! The limits on shrinking, and the account of what it has spent.
+//! The account of what shrinking has spent of its budget.
 //!
 //! Attempts run in parallel, but are charged as if they had run in order. So a limit on attempts or work ends the
 //! shrinking at the same candidate on every machine.
@@ -13,34 +13,6 @@ use crate::judge::Outcomes;
 use crate::plan::script::Script;
 use crate::subject::Attempt;
 use crate::util::log::SHRINKER;
-
-/// The limits of an investigation.
-#[derive(Clone, Copy)]
-pub struct Budget<'a> {
-    /// The most candidates that shrinking a script may try.
-    pub attempts_max: usize,
-    /// The most [work](crate::run::feedback::Feedback::work) that their runs may cost.
-    pub work_max: u64,
-    /// Ends the shrinking, which keeps the smallest run so far.
-    pub stop: &'a dyn Fn() -> bool,
-    /// Ends the measurement of when that run went wrong.
-    pub is_spent: &'a dyn Fn() -> bool,
-    /// Ends everything, including the few runs that identify and describe the failure.
-    pub interrupted: &'a dyn Fn() -> bool,
-}
-
-impl<'a> Budget<'a> {
-    /// Returns a budget without any limit but `stop`.
-    pub fn until(stop: &'a dyn Fn() -> bool) -> Self {
-        Self {
-            attempts_max: usize::MAX,
-            work_max: u64::MAX,
-            stop,
-            is_spent: stop,
-            interrupted: stop,
-        }
-    }
-}
 
 /// Returns a numbered candidate's script, its variation, and for how long its run is like others.
 type Candidate<'a> = dyn Fn(usize) -> (Script, u64, u64) + Sync + 'a;

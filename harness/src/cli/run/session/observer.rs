@@ -10,7 +10,6 @@ use tribunal_audit::AVAILABILITY;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::driver::{KeptRun, Listener, Phase, Test};
-use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::judge::anomaly::decisive;
 use tribunal_engine::judge::violated::Violated;
@@ -141,13 +140,8 @@ impl Listener for Observer<'_> {
             }
             Phase::InvestigationTimedOut { .. } if answer.quiet => {}
             Phase::InvestigationTimedOut { seed, limit } => {
-                let what = if answer.shrink == Effort::Off {
-                    "described"
-                } else {
-                    "shrunk and described"
-                };
                 let text = format!(
-                    "note: the steps of seed {seed} could not be {what} within {} s; `--shrink-budget 1m` allows more time",
+                    "note: the steps of seed {seed} could not be described within {} s; a longer `--run-timeout` allows more time",
                     limit.as_secs()
                 );
                 self.progress.aside(|| note(&text));
