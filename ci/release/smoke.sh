@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs Tribunal in an empty folder, and runs a simulation, a check and an audit, each with and without a bug. For a
-# wheel, pytest runs the audit.
+# Installs Tribunal in an empty folder, and runs `doctor`, and then a simulation, a check and an audit, each with and
+# without a bug. For a wheel, pytest runs the audit.
 # usage: ci/release/smoke.sh ARCHIVE|WHEEL|BINARY
 set -euo pipefail
 . "$(dirname "$0")/../lib.sh"
@@ -18,6 +18,7 @@ case $artifact in
 *) cp "$artifact" "$folder/venv/bin/tribunal" ;;
 esac
 
+quietly tribunal doctor
 tribunal simulate --seeds 0..20 --quiet
 quietly exits 1 tribunal simulate --seeds 0..20 --bugs RD1 --shrink off
 

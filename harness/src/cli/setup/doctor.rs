@@ -37,7 +37,7 @@ const HELP: Help = Help {
     notes: "\
 Exit codes:
   0   all checks passed, apart from optional features marked with !
-  69  this machine or build lacks something
+  69  this machine lacks something
   70  a bug in Tribunal; please report it
   74  the output directory is not writable",
 };
@@ -51,11 +51,11 @@ pub(crate) struct Args {
     out: PathBuf,
 }
 
-/// A test: its name, and a function that returns what it showed. A [`Failure`] is a problem of this machine or build,
+/// A test: its name, and a function that returns what it showed. A [`Failure`] is a problem of this machine,
 /// [`Missing`] is a warning, and any other error is one of the tool.
 type Test = (&'static str, fn(&Args) -> anyhow::Result<String>);
 
-/// A feature that this machine lacks. Audits work without it, but test less.
+/// A feature that this machine or build lacks. Tribunal works without it, but tests less.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Missing(String);
@@ -108,9 +108,11 @@ fn simulator(_: &Args) -> anyhow::Result<String> {
     if cfg!(madsim) {
         return Ok("this build has the madsim runtime".to_owned());
     }
-    let what = "this build lacks the madsim runtime";
-    let remedy = "build inside the repository, or with RUSTFLAGS=\"--cfg madsim\"";
-    Err(failure(Exit::Unavailable, what.to_owned(), remedy).into())
+    bail!(Missing(
+        "this build lacks the madsim runtime, which only cross-checks simulations; to add it, build in a clone, or \
+         with RUSTFLAGS=\"--cfg madsim\""
+            .to_owned()
+    ))
 }
 
 /// Returns a short run of five nodes with all kinds of faults.
@@ -135,10 +137,14 @@ fn determinism(_: &Args) -> anyhow::Result<String> {
             );
         }
     }
-    Ok(format!(
-        "{} gave identical runs when repeated, and on both runtimes",
-        counted(SEEDS_COMPARED, "seed")
-    ))
+
+    let seeds = counted(SEEDS_COMPARED, "seed");
+    let runtimes = if cfg!(madsim) {
+        ", and on both runtimes"
+    } else {
+        ""
+    };
+    Ok(format!("{seeds} gave identical runs when repeated{runtimes}"))
 }
 
 /// The planted bugs of Raft that the doctor looks for: one that is visible in a lost write, and one that only a certain
