@@ -95,7 +95,7 @@ random_tests() {
     done <<<"$tests"
 
     # The tests of layouts bound their share of refusals, which holds only for their own seeds.
-    SEED=0 FULL_VOLUME=1 cargo_test --test it -- simulation::soundness simulation::transactions layouts::random audit::correct_
+    SEED=0 FULL_VOLUME=1 cargo_test --test it -- simulate::soundness simulate::transactions layouts::random maelstrom::correct_
 }
 
 check_tools() {

@@ -11,7 +11,7 @@ use tribunal_protocols::any::implementation;
 
 use probe::Probe;
 
-#[path = "../tests/it/conformance/probe.rs"]
+#[path = "../tests/it/simulate/conformance/probe.rs"]
 mod probe;
 
 /// A node of a cluster of probes.

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 #[test]
 fn shards_add_up_to_one_long_run() {

@@ -1,73 +1,17 @@
-//! Tests the harness as its users see it.
+//! Tests the harness as its users see it, with a module for each command or group of commands.
+//!
+//! `matrix` and `passes` cut across the commands: they test that no fault is ignored, and that no pass is unearned.
 
-mod answers;
-mod applications;
 mod audit;
-mod audit_as_published;
-mod audit_file;
-mod browser;
 mod campaign;
 mod check;
-mod clients;
-mod conformance;
-#[cfg(target_os = "linux")]
-mod containers;
-mod coverage;
-mod crash_dumps;
-mod cross_replay;
-#[cfg(target_os = "linux")]
-mod databases;
-mod debug_log;
-mod doctor;
-#[cfg(target_os = "linux")]
-mod documented_commands;
-mod evidence;
-mod examples;
-mod exploration;
+mod cli;
 mod explore;
-mod explore_claims;
-mod explore_programs;
-mod explore_workers;
-mod failures;
-mod flags;
-mod follow;
-mod forms;
-mod generate;
-mod hosts;
-mod init;
-mod invocation;
-mod junit;
-mod layouts;
-mod list;
-mod live;
-mod manual;
+mod investigate;
 mod matrix;
-mod meanings;
-mod nearest;
-mod own;
-mod pages;
 #[cfg(target_os = "linux")]
 mod passes;
-mod picture;
-mod plans;
-mod projects;
-mod protocol_events;
-mod regressions;
-mod replay;
-mod report;
-mod run_folders;
-mod search;
-mod serve;
-mod settings;
-mod shrinking;
+mod reports;
+mod repository;
 mod simulate;
-mod simulation;
-mod spread;
-mod standstills;
-mod stored_logs;
-mod structure;
-mod terminal;
-mod timeline;
-mod transcripts;
-mod virtual_time;
-mod volume;
+mod support;

@@ -62,11 +62,7 @@ struct AuditShrinker<'a> {
 }
 
 /// Reduces a failing trace. If the budget ends first, returns the smallest trace so far.
-pub fn shrink(
-    trace: &Trace,
-    folder: PathBuf,
-    budget: Budget<'_>,
-) -> Result<Shrunk, ScriptError> {
+pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shrunk, ScriptError> {
     let (setup, steps) = setup_of(trace, folder)?;
     // Final reads would also be wrong without the timeouts before them.
     if setup.config.explored && steps.iter().any(Step::is_final_read) {

@@ -147,8 +147,7 @@ impl Investigator<'_> {
         finding.replay = steps.replay(&trace, self.budget.interrupted)?;
         if self.effort != Effort::Off && !matches!(finding.replay, Replay::Different(_)) {
             if finding.replay == Replay::Identical
-                && let Some((shrunk, shrinking)) =
-                    steps.shrink(&trace, self.effort, self.budget)?
+                && let Some((shrunk, shrinking)) = steps.shrink(&trace, self.effort, self.budget)?
             {
                 (trace, finding.shrinking) = (shrunk, Some(shrinking));
             } else if let Some((smaller, run)) = steps.smaller_run(&finding.run, self.budget) {

@@ -144,7 +144,9 @@ fn determinism(_: &Args) -> anyhow::Result<String> {
     } else {
         ""
     };
-    Ok(format!("{seeds} gave identical runs when repeated{runtimes}"))
+    Ok(format!(
+        "{seeds} gave identical runs when repeated{runtimes}"
+    ))
 }
 
 /// The planted bugs of Raft that the doctor looks for: one that is visible in a lost write, and one that only a certain

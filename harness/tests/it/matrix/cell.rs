@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use tribunal::Failure;
 use tribunal::testing::Reason;
 
-use crate::invocation::Ended;
+use crate::support::invocation::Ended;
 
 /// The most batches of seeds in which a mistake must be found. Most cells need one.
 const BATCHES_MAX: u64 = 30;

@@ -8,7 +8,7 @@ use regex_lite::Regex;
 use tribunal_engine::plan::nemesis::FAMILIES;
 
 use super::{FAULTS, WAYS};
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const HARNESS: &str = env!("CARGO_MANIFEST_DIR");
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use tribunal_test_needs::needs;
 
 use super::{audits, store};
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 /// Gives a place a template with one driver, in which `say true` prints an assertion and `$out` is its file.
 fn set_driver(place: &Place, script: &str) {

@@ -3,7 +3,7 @@
 use tribunal_test_needs::needs;
 
 use super::store;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const AUDIT: &str =
     "audit store.toml --virtual-time --time-limit 1 --clients 2 --keys 8 --shrink off";

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tribunal_test_needs::needs;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 /// The node only notes that it was restarted. The checker accepts everything, so only the recovery is judged.
 const SUBJECT: &str = r#"

@@ -6,7 +6,7 @@ use tribunal_test_needs::needs;
 
 use super::world::store_after;
 use super::{audits, store};
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
 

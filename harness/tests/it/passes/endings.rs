@@ -5,7 +5,7 @@ use std::fs;
 use tribunal_test_needs::needs;
 
 use super::audits;
-use crate::invocation::{Ended, Place};
+use crate::support::invocation::{Ended, Place};
 
 const AUDIT: &str = "node.toml --virtual-time --rate 10";
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use tribunal_test_needs::needs;
 
 use super::audits;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 /// The name of its port has a digit.
 const REGISTER: &str = r#"

@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tribunal_test_needs::needs;
 
 use super::store;
-use crate::invocation::{Ended, Place, send_signal};
+use crate::support::invocation::{Ended, Place, send_signal};
 
 const POLL: Duration = Duration::from_millis(20);
 

@@ -3,7 +3,7 @@
 use tribunal_test_needs::needs;
 
 use super::audits;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const JOBS: &str = include_str!("jobs.toml");
 const AUDIT: &str = "jobs.toml --virtual-time --rate 4 --seed 0 --faults none";

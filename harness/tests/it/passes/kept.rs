@@ -3,7 +3,7 @@
 use tribunal_test_needs::needs;
 
 use super::store;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const FILE: &str = "tribunal-regressions.txt";
 const LEDGER: &str = include_str!("kept/ledger.toml");

@@ -2,7 +2,7 @@
 
 use tribunal_test_needs::needs;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const STORE: &str = include_str!("levels/store.toml");
 const PROFILE: &str = "[profile.default]

@@ -10,7 +10,7 @@ use tribunal_engine::util::machine::Cgroup;
 use tribunal_test_needs::needs;
 
 use super::{audits, compiled, endings};
-use crate::invocation::{Ended, Place, send_signal};
+use crate::support::invocation::{Ended, Place, send_signal};
 
 /// Writes the files of cgroups, whose paths and contents are given in lines. `;` stands for a line break.
 fn write_cgroups(place: &Place, files: &str) {

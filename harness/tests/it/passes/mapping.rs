@@ -7,7 +7,7 @@ use serde_json::json;
 use tribunal_audit::server::Settings;
 use tribunal_engine::judge::obligation::Obligation;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const MAPPING: &str = include_str!("obligations.tsv");
 

@@ -3,7 +3,7 @@
 use tribunal_test_needs::needs;
 
 use super::compiled;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const SUBJECT: &str = include_str!("members.toml");
 const AUDIT: &str = "audit members.toml --jobs 1 --rate 20 --time-limit 4 --virtual-time";

@@ -24,7 +24,7 @@ mod world;
 
 use std::process::Command;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const SUBJECT: &str = include_str!("store.toml");
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_test_needs::needs;
 
 use super::{audits, store};
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 /// Three stores that only serve reads. Each first prints the file with its name, if there is one.
 const REPLICAS: &str = r#"

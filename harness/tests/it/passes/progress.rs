@@ -3,7 +3,7 @@
 use tribunal_test_needs::needs;
 
 use super::compiled;
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const SUBJECT: &str = include_str!("parts.toml");
 pub(super) const AUDIT: &str =

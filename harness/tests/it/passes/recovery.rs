@@ -2,7 +2,7 @@
 
 use tribunal_test_needs::needs;
 
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 /// The node only notes that it was restarted, which is the last thing before the end of the faults.
 const SUBJECT: &str = r#"

@@ -6,7 +6,7 @@ use serde_json::json;
 use tribunal_test_needs::needs;
 
 use super::{SUBJECT, audits, store};
-use crate::invocation::Place;
+use crate::support::invocation::Place;
 
 const SELF_TEST: &str = "store.toml --self-test --virtual-time --seeds 0..2";
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use tribunal_test_needs::needs;
 
 use super::{SUBJECT, audits, store};
-use crate::invocation::{Ended, Place};
+use crate::support::invocation::{Ended, Place};
 
 const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
 

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::Mistake;
-use crate::invocation::Place;
 use crate::matrix::cell::{Outcome, Verdict};
 use crate::matrix::subjects::server::{LOAD, SUBJECT, place};
+use crate::support::invocation::Place;
 
 /// The mistakes that only [`KEYED`] notices. Other cells lack these properties, which a repeated ticket violates too.
 const KEYED_MISTAKES: [&str; 3] = ["lost", "twice", "overlap"];

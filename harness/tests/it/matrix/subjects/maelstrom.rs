@@ -1,7 +1,7 @@
 //! Audits `programs/maelstrom.py` in each kind of time.
 
-use crate::invocation::Place;
 use crate::matrix::cell::{Outcome, Trial};
+use crate::support::invocation::Place;
 
 fn audit(trial: Trial, seeds: u64, time: &str) -> Outcome {
     let place = Place::with("node.py", include_str!("../programs/maelstrom.py"));

@@ -5,8 +5,8 @@ use tribunal_protocols::multi_paxos::MultiPaxos;
 use tribunal_protocols::raft::Raft;
 use tribunal_protocols::two_phase_commit::TwoPhaseCommit;
 
-use crate::invocation::Place;
 use crate::matrix::cell::{Outcome, Trial};
+use crate::support::invocation::Place;
 
 const SEEDS: u64 = 20;
 

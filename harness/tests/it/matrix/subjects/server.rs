@@ -6,8 +6,8 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
 
-use crate::invocation::{Ended, PATH, Place};
 use crate::matrix::cell::{Outcome, Trial, Verdict};
+use crate::support::invocation::{Ended, PATH, Place};
 
 const SEEDS: u64 = 2;
 pub(in crate::matrix) const LOAD: &str = "--clients=3 --time-limit=4 --jobs=1";

@@ -5,8 +5,8 @@ use std::fs;
 use tribunal_test_needs::needs;
 
 use super::draw;
-use crate::invocation::{Ended, Place};
 use crate::passes::store;
+use crate::support::invocation::{Ended, Place};
 
 const CASES: u64 = 8;
 

@@ -3,8 +3,8 @@
 use tribunal_test_needs::needs;
 
 use super::draw;
-use crate::invocation::Place;
 use crate::passes::{SUBJECT, store};
+use crate::support::invocation::Place;
 
 const AUDIT: &str = "audit store.toml --virtual-time --faults none --time-limit 0.5 --clients 1 --shrink off --nearby-runs 1 --accept-untested operations";
 

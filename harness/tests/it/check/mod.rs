@@ -1,0 +1,11 @@
+//! `tribunal check`, `generate` and `convert`.
+
+pub(crate) mod command;
+mod evidence;
+mod follow;
+mod forms;
+mod generate;
+mod layouts;
+mod meanings;
+mod picture;
+mod stored_logs;

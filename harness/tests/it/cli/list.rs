@@ -1,0 +1,116 @@
+//! `tribunal list`, and the reference page with the same content.
+
+use std::fs;
+use std::path::Path;
+
+use tribunal::cli::catalogue::SECTIONS;
+use tribunal::cli::reference;
+
+use crate::support::invocation::{Ended, Place};
+
+fn list(flags: &str) -> Ended {
+    Place::new().run(&format!("list {flags}"))
+}
+
+fn json_lines(kind: &str) -> Vec<serde_json::Value> {
+    let ended = list(&format!("{kind} --message-format json"));
+    ended.with(0).json()
+}
+
+#[test]
+fn every_kind_is_listed_for_people_and_for_programs() {
+    for section in SECTIONS {
+        let entries = section.entries();
+        let ended = list(section.name).with(0);
+        let lines = json_lines(section.name);
+        assert_eq!(lines.len(), entries.len());
+        for (entry, line) in entries.iter().zip(lines) {
+            assert!(ended.out.lines().any(|line| line == entry.title()));
+            assert_eq!(line["name"], entry.name);
+            assert_eq!(line["kind"], section.name);
+        }
+    }
+}
+
+#[test]
+fn a_valid_scenario_says_what_it_shows() {
+    let ended = Place::new().run("replay four-acceptors").with(0);
+    ended.says("an even number is as safe as an odd one");
+}
+
+#[test]
+fn workloads_have_a_column_for_each_kind_of_subject() {
+    let ended = list("workloads").with(0).says("\nqueue\n");
+    let row = ended.out.lines().find(|it| it.starts_with("churn "));
+    let cells = Vec::from_iter(row.unwrap().split_whitespace());
+    assert_eq!(cells, ["churn", "-", "-", "membership"]);
+}
+
+#[test]
+fn faults_keep_their_old_name_for_scripts() {
+    assert_eq!(list("nemeses").out, list("faults").out);
+    assert_eq!(json_lines("nemeses")[0]["kind"], "nemeses");
+    assert!(json_lines("").iter().all(|line| line["kind"] != "faults"));
+}
+
+#[test]
+fn people_see_names_and_programs_see_codes() {
+    let protocols = list("protocols").with(0).says("\nmulti-paxos\n");
+    protocols.says("log-matching, ");
+    list("properties raft").says("\nlog-matching (RI4)\n");
+    list("servers").says("\netcd\n").says("redis/failover");
+    for name in ["multi-paxos", "multi_paxos"] {
+        let bugs = json_lines(&format!("bugs {name}"));
+        assert_eq!(bugs[0]["protocol"][0], "multi_paxos");
+    }
+}
+
+#[test]
+fn everything_is_listed_at_once() {
+    let all: usize = SECTIONS.iter().map(|section| section.entries().len()).sum();
+    assert_eq!(json_lines("").len(), all);
+}
+
+#[test]
+fn a_planted_bug_says_what_it_breaks_and_where_it_was_seen() {
+    let bugs = json_lines("bugs");
+    let bug = bugs.iter().find(|bug| bug["id"] == "RF4").unwrap();
+    assert_eq!(bug["name"], "old-term-committed-by-counting");
+    assert_eq!(bug["breaks"], serde_json::json!(["RI5", "RI8"]));
+    for fact in ["protocol", "minimum", "source", "found_by"] {
+        assert!(bug[fact][0].is_string(), "{fact} of {bug}");
+    }
+}
+
+#[test]
+fn checkers_are_models() {
+    assert_eq!(list("checkers").out, list("models").out);
+}
+
+#[test]
+fn a_kind_that_does_not_exist_is_a_mistake_of_usage() {
+    list("bug").with(64).says("'bugs'");
+}
+
+#[test]
+fn what_belongs_to_a_protocol_is_listed_alone() {
+    let bugs = json_lines("bugs gossip");
+    assert!(bugs.iter().any(|bug| bug["id"] == "GD1"));
+    assert!(bugs.iter().all(|bug| bug["protocol"][0] == "gossip"));
+    list("models raft")
+        .with(64)
+        .says("do not belong to a protocol");
+}
+
+#[test]
+fn the_reference_page_is_up_to_date() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/names.md");
+    let page = reference::markdown();
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        fs::write(&path, &page).unwrap();
+    }
+    assert!(
+        fs::read_to_string(&path).unwrap_or_default() == page,
+        "docs/reference/names.md is out of date: run UPDATE_DOCS=1 cargo test -p tribunal reference"
+    );
+}

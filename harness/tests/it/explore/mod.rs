@@ -1,0 +1,7 @@
+//! `tribunal explore`.
+
+mod claims;
+mod command;
+mod counterexamples;
+mod programs;
+mod workers;
