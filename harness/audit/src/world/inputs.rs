@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
+use flate2::CrcWriter;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::file_digest;
 
@@ -19,8 +20,44 @@ use super::moved::Moved;
 /// The last part of the path that stands for the names in a folder.
 pub(super) const LISTING: &str = "*";
 
-/// Files whose digests are known, by path, with their size and time. A hundred runs of a server open the same files.
-static KNOWN: Mutex<BTreeMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(BTreeMap::new());
+/// The upper half of a digest whose lower half is a CRC-32.
+const CRC_TAG: u32 = u32::from_be_bytes(*b"crc1");
+
+const BUFFER_BYTES: usize = 1 << 16;
+
+/// How a file's content is digested.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Method {
+    /// Every audit digests Tribunal's own executable, and processors compute this one many times faster.
+    Crc,
+    /// The method of the worlds that were recorded up to `dc416438`.
+    Legacy,
+}
+
+impl Method {
+    fn of(recorded: Digest) -> Self {
+        if recorded.0 >> 32 == u64::from(CRC_TAG) {
+            Self::Crc
+        } else {
+            Self::Legacy
+        }
+    }
+}
+
+/// A file's size and time of modification.
+type Stamp = (u64, SystemTime);
+
+/// The digests so far. A hundred runs of a server open the same files.
+static CACHE: Mutex<BTreeMap<(PathBuf, Method), (Stamp, Digest)>> = Mutex::new(BTreeMap::new());
+
+fn crc_digest(path: &Path) -> io::Result<Digest> {
+    let mut file = BufReader::with_capacity(BUFFER_BYTES, File::open(path)?);
+    let mut writer = CrcWriter::new(io::sink());
+    io::copy(&mut file, &mut writer)?;
+    Ok(Digest(
+        u64::from(CRC_TAG) << 32 | u64::from(writer.crc().sum()),
+    ))
+}
 
 fn listing_digest(folder: &Path) -> io::Result<Digest> {
     let names = fs::read_dir(folder)?.map(|entry| Ok(entry?.file_name()));
@@ -29,21 +66,25 @@ fn listing_digest(folder: &Path) -> io::Result<Digest> {
     Ok(names.into_iter().fold(Digest::default(), add))
 }
 
-fn digest(path: &Path) -> io::Result<Digest> {
+fn digest(path: &Path, method: Method) -> io::Result<Digest> {
     let folder = path.parent().filter(|_| path.ends_with(LISTING));
     let metadata = fs::metadata(folder.unwrap_or(path))?;
-    let (size, changed) = (metadata.len(), metadata.modified()?);
-    let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((known_size, known_changed, digest)) = known().get(path)
-        && (*known_size, *known_changed) == (size, changed)
+    let stamp = (metadata.len(), metadata.modified()?);
+
+    let key = (path.to_owned(), method);
+    let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(&(cached, digest)) = cache().get(&key)
+        && cached == stamp
     {
-        return Ok(*digest);
+        return Ok(digest);
     }
-    let digest = match folder {
-        Some(folder) => listing_digest(folder)?,
-        None => Digest(file_digest(path)?),
+
+    let digest = match (folder, method) {
+        (Some(folder), _) => listing_digest(folder)?,
+        (None, Method::Crc) => crc_digest(path)?,
+        (None, Method::Legacy) => Digest(file_digest(path)?),
     };
-    known().insert(path.to_owned(), (size, changed, digest));
+    cache().insert(key, (stamp, digest));
     Ok(digest)
 }
 
@@ -51,7 +92,7 @@ fn digest(path: &Path) -> io::Result<Digest> {
 pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
     let listings: BTreeSet<_> = files.iter().map(|it| it.with_file_name(LISTING)).collect();
     let paths = files.iter().chain(&listings);
-    let digests = paths.filter_map(|path| Some((path.clone(), digest(path).ok()?)));
+    let digests = paths.filter_map(|path| Some((path.clone(), digest(path, Method::Crc).ok()?)));
     digests.collect()
 }
 
@@ -64,8 +105,9 @@ pub(super) fn only_files(all: &BTreeMap<PathBuf, Digest>) -> BTreeMap<PathBuf, D
 
 /// Returns the recorded paths of the files that have changed.
 pub(super) fn changed<'a>(then: &'a BTreeMap<PathBuf, Digest>, moved: &Moved) -> Vec<&'a PathBuf> {
-    let is_other =
-        |(path, then): &(&PathBuf, &Digest)| digest(&moved.now(path)).ok() != Some(**then);
+    let is_other = |(path, then): &(&PathBuf, &Digest)| {
+        digest(&moved.now(path), Method::of(**then)).ok() != Some(**then)
+    };
     then.iter().filter(is_other).map(|(path, _)| path).collect()
 }
 
@@ -94,6 +136,18 @@ mod tests {
         fs::remove_file(&files[2]).unwrap();
         let then = only_files(&then);
         assert_eq!(changed(&then, &Moved::default()), [&files[2], &files[1]]);
+    }
+
+    #[test]
+    fn the_digests_of_an_older_world_still_match() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("server");
+        fs::write(&file, "1").unwrap();
+        let then = [(file.clone(), Digest(file_digest(&file).unwrap()))].into();
+        assert!(changed(&then, &Moved::default()).is_empty());
+
+        fs::write(&file, "12").unwrap();
+        assert_eq!(changed(&then, &Moved::default()), [&file]);
     }
 
     #[test]
