@@ -12,6 +12,9 @@ use super::targets::PRIMARIES;
 use super::{Fault, LeftOut, Members, NemesisContext, Pace, Plan, RoundContext, Variant};
 use crate::util::log::NEMESIS;
 
+/// How often a scheduled round is drawn again if it hits no node. Some never do, such as `kill:minority` on one node.
+const REDRAWS_MAX: u64 = 16;
+
 /// The next action of a nemesis.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NextFault {
@@ -208,6 +211,13 @@ impl Lane {
                 .as_ref()
                 .is_some_and(|it| it.target != Target::Drawn),
         });
+        if let Some(round) = &scheduled
+            && self.number < REDRAWS_MAX
+            && round.has_drawn_nobody(&mut plan)
+        {
+            (self.scheduled, self.number) = (scheduled, self.number + 1);
+            return self.begin(context, leader_rounds);
+        }
         if let Some(round) = &scheduled
             && !round.family.changes_members()
         {

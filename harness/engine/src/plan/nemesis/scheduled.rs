@@ -117,6 +117,12 @@ impl ScheduledRound {
         }
     }
 
+    /// Returns whether the round's random targets are no nodes at all, as a minority of one or two nodes is.
+    pub(super) fn has_drawn_nobody(&self, plan: &mut Plan) -> bool {
+        let nodes = plan.first_mut().and_then(|(_, fault)| fault.nodes_mut());
+        self.target == Target::Drawn && nodes.is_some_and(|nodes| nodes.is_empty())
+    }
+
     /// Moves the faults of a family without a variant for leaders to the `targets`.
     pub(super) fn aim(&self, plan: &mut Plan, targets: &[NodeId]) {
         if self.target == Target::Drawn || self.family.aimed().is_some() {
@@ -216,6 +222,21 @@ mod tests {
         30 kill n2
         31 restart n2
         ");
+    }
+
+    #[test]
+    fn a_random_target_is_never_empty() {
+        for family in ["kill", "pause", "disk:lose"] {
+            for (nodes, seed) in (1..=2).flat_map(|nodes| (0..50).map(move |seed| (nodes, seed))) {
+                let rounds = [round(0, family, 1, Target::Drawn)];
+                let mut nemesis = Nemesis::scheduled(&rounds, &everything(), seed).unwrap();
+                let next = nemesis.poll(&context(nodes));
+                assert!(
+                    matches!(next, NextFault::Inject(_)),
+                    "{family}, {nodes} nodes, seed {seed}"
+                );
+            }
+        }
     }
 
     #[test]
