@@ -298,7 +298,7 @@ impl NodeProcess {
     pub(super) fn find_polling(&mut self) {
         let began = Instant::now();
         self.napping = None;
-        while began.elapsed() < 2 * POLLS {
+        while began.elapsed() < 2 * POLLS && !self.is_over {
             match self.probe.activity() {
                 ProgramActivity::Idle => return,
                 ProgramActivity::Polling if self.polls_forever() => return,
@@ -327,7 +327,10 @@ impl NodeProcess {
         // A thread that waits again does something every few seconds.
         self.probe.idle.clear();
         let began = Instant::now();
-        while began.elapsed() < POLLS && self.probe.activity() == ProgramActivity::Running {
+        while began.elapsed() < POLLS
+            && !self.is_over
+            && self.probe.activity() == ProgramActivity::Running
+        {
             wait_for([&*self], WAIT);
         }
 
