@@ -4,6 +4,7 @@ mod debug_log;
 mod doctor;
 mod flags;
 mod init;
+mod jobs;
 mod list;
 mod manual;
 mod transcripts;

@@ -32,3 +32,12 @@ pub(crate) fn on_two_threads<T: Copy + Send + Sync, R: Send>(
     let pairs = even.into_iter().map(|one| [Some(one), odd.next()]);
     pairs.flatten().flatten().collect()
 }
+
+/// Returns the tables of a subject file that inject a fault at each of these times, for `for_ms`. `keys` are further lines
+/// of each, such as `of = 'n1'`.
+pub(crate) fn schedule(fault: &str, keys: &str, times_ms: &[u64], for_ms: u64) -> String {
+    let table = |at_ms| {
+        format!("\n[[schedule]]\nfault = '{fault}'\nat = '{at_ms}ms'\nfor = '{for_ms}ms'\n{keys}\n")
+    };
+    times_ms.iter().map(table).collect()
+}
