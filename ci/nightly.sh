@@ -26,7 +26,6 @@ searches        protocols  60       all large recommended searches
 long-searches   protocols  15       checkpoints and shards
 reductions      protocols  60       that no reduction hides a planted bug
 shortest        protocols  5        shrinking to the shortest trace
-live            protocols  10       a cluster of real processes
 hard-histories  protocols  40       verdicts on histories with many clients, crashes and bursts
 long-histories  protocols  20       ten million operations in each format
 heuristics      protocols  30       that each heuristic of the linearizability checker is needed
@@ -36,7 +35,7 @@ mariadb         audits     20       the MariaDB rows
 mysql           audits     10       that MySQL loses updates under REPEATABLE READ
 nats            audits     10       the NATS rows
 ovsdb           audits     15       the OVSDB rows
-postgres        audits     60       the PostgreSQL and Patroni rows
+postgres        audits     55       the PostgreSQL and Patroni rows
 pysyncobj       audits     15       the PySyncObj rows
 redis           audits     15       the Redis rows
 s3              audits     15       the conditional writes of MinIO and SeaweedFS
@@ -49,9 +48,10 @@ slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
 matrix          tests      60       the slow cells of the fault matrix, and its product with other features
 matrix-fuse     tests      20       its disk faults in real time
-random          tests      60       property tests with more cases and a new seed
+slow-tests      tests      50       the ignored tests, such as those of the search's power, and all cases of the others
+random          tests      40       property tests with more cases and a new seed
 workers         tests      10       one search on 1 to 8 processes, also after a kill
-specifications  tests      60       exploration against the state counts of TLA+ specifications
+specifications  tests      20       exploration against the state counts of TLA+ specifications
 maelstrom       tests      45       that runs of Maelstrom programs are deterministic
 programs        tests      20       explore maelstrom on whole implementations, with and without mistakes
 events          tests      40       a planted bug for each property of protocol events, and exported events
@@ -93,9 +93,14 @@ random_tests() {
         PROPTEST_RNG_SEED=$SEED PROPTEST_CASES=$(size 1500 256) HISTORIES=$(size 100000 1500) \
             TRANSACTIONS=$(size 1000000 2000) "$test" --quiet
     done <<<"$tests"
+}
 
+# Runs the ignored tests too, and all cases of the others. The matrix has its own steps.
+slow_tests() {
+    ci/install.sh chromium axe etcd mariadb postgres redis
+    [ -n "${QUICK:-}" ] || export FULL_VOLUME=1
     # The tests of layouts bound their share of refusals, which holds only for their own seeds.
-    SEED=0 FULL_VOLUME=1 cargo_test --test it -- simulate::soundness simulate::transactions layouts::random maelstrom::correct_
+    SEED=0 cargo_test --tests --no-fail-fast -- "$(size --include-ignored --ignored)" --skip matrix:: --skip external_histories
 }
 
 check_tools() {
@@ -132,10 +137,6 @@ run_step() {
     long-searches) ci/tests/long-searches.sh "$TRIBUNAL" ;;
     reductions) ci/tests/reductions.sh "$TRIBUNAL" "$(size 1 20)" ;;
     shortest) ci/bench/shortest.sh "$TRIBUNAL" ;;
-    live)
-        tribunal simulate --runtime live --nodes 3 --faults kill --time-limit 60s
-        quietly tribunal simulate --runtime live --nodes 3 --faults kill --time-limit 60s --bugs CL5 --expect invalid
-        ;;
     hard-histories)
         ci/bench/answered.sh "$(size 7 101)"
         ci/bench/bursts.py "$SEED" ${QUICK:+--only register}
@@ -172,11 +173,9 @@ run_step() {
         [ -w /dev/fuse ] || unavailable "no access to /dev/fuse"
         cargo_test --test it -- with_fuse --ignored --test-threads 1
         ;;
+    slow-tests) slow_tests ;;
     random) random_tests ;;
-    specifications)
-        cargo_test --test it -- grains:: reductions:: state_counts:: --ignored
-        cargo_test --bench exploration -- "$(size '4 ballots' '4 ballots, packed')"
-        ;;
+    specifications) cargo_test --bench exploration -- "$(size '4 ballots' '4 ballots, packed')" ;;
     maelstrom)
         build_examples
         ci/bench/audit.sh "$TRIBUNAL" "$EXAMPLES/maelstrom" "$(size 1000 10)"

@@ -172,37 +172,46 @@ impl Actor for Synod {
     }
 }
 
+fn assert_same_states(clients: &[&str], timeouts: u8) {
+    let folder = tempfile::tempdir().unwrap();
+    let actor = tribunal::explore::<Synod>()
+        .nodes(3)
+        .asks(Asked::Own)
+        .crashes(0)
+        .retries(0)
+        .timeouts(timeouts);
+    let actor = clients
+        .iter()
+        .fold(actor, |search, client| search.client(*client));
+    let states = actor.run().unwrap().states();
+
+    // An actor has no clock, and so neither waits nor silent timeouts.
+    let flags = format!(
+        "explore maelstrom -w lin-kv --asks own --timeouts prepare={timeouts},wait=0 --budget 10m"
+    );
+    let output = Command::new(env!("CARGO_BIN_EXE_tribunal"))
+        .args(flags.split(' '))
+        .args(clients.iter().map(|client| format!("--client={client}")))
+        .args(["--message-format=json", "--", "python3", "-S", PROGRAM])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let result: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(result["searches"][0]["progress"]["distinct"], states);
+    assert!(states > 100);
+}
+
 #[needs(python3, ptrace)]
 #[test]
 fn the_program_has_as_many_states_as_the_actor() {
-    let folder = tempfile::tempdir().unwrap();
-    for (clients, timeouts) in [(&["write x 1", "write x 2"][..], 0), (&["write x 1"], 1)] {
-        let actor = tribunal::explore::<Synod>()
-            .nodes(3)
-            .asks(Asked::Own)
-            .crashes(0)
-            .retries(0)
-            .timeouts(timeouts);
-        let actor = clients
-            .iter()
-            .fold(actor, |search, client| search.client(*client));
-        let states = actor.run().unwrap().states();
+    assert_same_states(&["write x 1"], 1);
+}
 
-        // An actor has no clock, and so neither waits nor silent timeouts.
-        let flags = format!(
-            "explore maelstrom -w lin-kv --asks own --timeouts prepare={timeouts},wait=0 --budget 10m"
-        );
-        let output = Command::new(env!("CARGO_BIN_EXE_tribunal"))
-            .args(flags.split(' '))
-            .args(clients.iter().map(|client| format!("--client={client}")))
-            .args(["--message-format=json", "--", "python3", "-S", PROGRAM])
-            .current_dir(&folder)
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{output:?}");
-
-        let result: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        assert_eq!(result["searches"][0]["progress"]["distinct"], states);
-        assert!(states > 100);
-    }
+#[needs(python3, ptrace)]
+#[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
+fn the_program_has_as_many_states_as_the_actor_with_two_proposers() {
+    assert_same_states(&["write x 1", "write x 2"], 0);
 }

@@ -105,7 +105,7 @@ fn a_checker_must_stay_true_for_as_long_as_the_subject_says() {
         SUBJECT.replace("10000", "3600000\nstable_ms = 0"),
     );
     place
-        .run(&format!("{AUDIT} --set delay=0 --real-time"))
+        .run_until_decided(&format!("{AUDIT} --set delay=0 --real-time"))
         .with(0);
 
     place.write(

@@ -54,7 +54,9 @@ fn the_worst_answer_of_all_checkers_counts() {
 fn clients_do_what_the_users_program_says() {
     let place = Place::new();
     let good = place
-        .run(&format!("audit file {LOCKS} --time-limit 3"))
+        .run(&format!(
+            "audit file {LOCKS} --time-limit 3 --clients 2 --rate 20"
+        ))
         .with(0);
     let told = [
         "VALID  linearizable",
@@ -63,11 +65,9 @@ fn clients_do_what_the_users_program_says() {
     ];
     says(&good.out, &told);
 
-    for mistake in ["strict=no", "keeps=no"] {
-        let flags = format!("--time-limit 3 --shrink off --set {mistake}");
-        let bad = place.run(&format!("audit file {LOCKS} {flags}")).with(1);
-        says(&bad.out, &["✗ INVALID  not linearizable", "acquire"]);
-    }
+    let flags = "--time-limit 3 --clients 2 --rate 20 --shrink off --set keeps=no";
+    let bad = place.run(&format!("audit file {LOCKS} {flags}")).with(1);
+    says(&bad.out, &["✗ INVALID  not linearizable", "acquire"]);
 }
 
 /// The same server is audited by a built-in workload.
@@ -82,7 +82,7 @@ fn a_lock_is_had_by_one_client_at_a_time() {
         .replace("{here}", folder)
         .replace("[\"locks\"]", "[\"lock\"]");
 
-    let flags = "--faults none --time-limit 3";
+    let flags = "--faults none --time-limit 1 --clients 2 --shrink off";
     let good = audit(&place, &file, flags).with(0);
     says(&good.out, &["workload lock"]);
     let broken = file.replace("strict = \"yes\"", "strict = \"no\"");

@@ -8,7 +8,7 @@ use tribunal_test_needs::needs;
 use crate::investigate::failures::kept;
 use crate::support::examples::example;
 use crate::support::invocation::{Ended, Place};
-use crate::support::says;
+use crate::support::{says, schedule};
 
 /// Returns the path of the example store.
 pub(crate) fn subject() -> String {
@@ -28,7 +28,7 @@ others = ["{{port.n1}}", "{node}"]
 
 [health]
 tcp = "client"
-timeout_ms = 3000
+timeout_ms = 30000
 
 [client]
 command = ["{subject}", "client", "{{port}}", "{client}"]
@@ -49,20 +49,43 @@ pub(crate) fn audit(place: &Place, file: &str, flags: &str) -> Ended {
     place.run(&format!("audit file subject.toml -v {flags}"))
 }
 
+/// Like [`audit`], for a subject that must get a verdict in real time.
+pub(crate) fn audit_until_decided(place: &Place, file: &str, flags: &str) -> Ended {
+    place.write("subject.toml", file);
+    place.run_until_decided(&format!("audit file subject.toml -v {flags}"))
+}
+
 #[needs(shell)]
 #[test]
 fn a_correct_store_passes_under_every_fault() {
-    let place = Place::new();
-    let flags = "--faults all --time-limit 8 --workload register,kv --real-time";
-    let ended = audit(&place, &file("", ""), flags).with(0);
-    let plan = "tiny (subject.toml), 3 nodes, workload register,kv, faults all, real time";
+    let faults = [
+        ("kill", 300),
+        ("packet", 900),
+        ("partition", 1500),
+        ("pause", 2100),
+    ];
+    let tables = faults.map(|(fault, at_ms)| schedule(fault, "", &[at_ms], 300));
+    let (place, subject) = (Place::new(), file("", "") + &tables.concat());
+
+    let ended = audit_until_decided(&place, &subject, "--time-limit 3 --real-time").with(0);
+
+    let plan = "tiny (subject.toml), 3 nodes, workload register, 4 faults from the file's schedule, real time";
     says(&ended.out, &["✓ VALID  linearizable", plan]);
-    let faults = [" kill", " packet fault", " partition", " pause"];
-    says(&ended.out, &faults);
-    let disabled = "power failures, clock faults and 5 more; add them as in --faults all,disk";
-    says(&ended.out, &[disabled]);
     says(&ended.out, &["runs in real time cannot be repeated"]);
+    faults
+        .iter()
+        .fold(ended, |it, (fault, _)| it.injected(fault));
     says(&place.file("live/0/history.jsonl"), &["\"partition\""]);
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn all_faults_leave_out_the_optional_ones() {
+    let flags = "--faults all --time-limit 4 --rate 20 --workload register,kv";
+    audit(&Place::new(), &file("", ""), flags)
+        .with(0)
+        .says("3 nodes, workload register,kv, faults all")
+        .says("power failures, clock faults and 5 more; add them as in --faults all,disk");
 }
 
 /// Returns the file of a store whose nodes have their own addresses.
@@ -87,8 +110,8 @@ fn nodes_may_have_addresses_of_their_own() {
     let tries =
         format!(r#"command = ["sh", "-c", "getent hosts n3 && {users} && exec \"$@\"", "sh", "#);
     let tried = apart.replacen("command = [", &tries, 1);
-    let flags = "--network namespaces --faults partition --time-limit 4";
-    let ended = audit(&place, &tried, flags).with(0);
+    let tried = tried + &schedule("partition", "of = 'n2'", &[300], 300);
+    let ended = audit_until_decided(&place, &tried, "--network namespaces --time-limit 1").with(0);
     let parts = ["✓ VALID  linearizable", "3 nodes in network namespaces"];
     says(&ended.injected("partition").out, &parts);
 }
@@ -98,16 +121,15 @@ fn nodes_may_have_addresses_of_their_own() {
 fn a_file_that_asks_for_namespaces_is_audited_on_any_machine() {
     let (place, apart) = (Place::new(), apart());
     let wish = format!("network = \"namespaces\"\n{apart}");
-    audit(&place, &wish, "--faults none --time-limit 2").with(0);
+    audit_until_decided(&place, &wish, "--faults none --time-limit 2").with(0);
 }
 
-/// Requires that a broken variant of the store fails with this explanation.
-fn fails(fault: &str, nemesis: &str) {
+/// Requires that a broken variant of the store fails in real time. Runs are made until one does.
+fn fails(mistake: &str, tables: &str, flags: &str) {
     let place = Place::new();
-    let flags = format!(
-        "--faults {nemesis} --time-limit 3 --rate 100 --seeds 0..5 --expect invalid --real-time"
-    );
-    let found = audit(&place, &file(fault, ""), &flags).with(0);
+    let flags =
+        format!("{flags} --time-limit 1.5 --rate 100 --runs 50 --expect invalid --real-time");
+    let found = audit(&place, &(file(mistake, "") + tables), &flags).with(0);
     says(&found.out, &["✗ INVALID  ", "not linearizable"]);
     says(&found.out, &["This run used real time"]);
     let all_flags = "all flags  tribunal audit file subject.toml --workload register --nodes 3";
@@ -128,32 +150,44 @@ fn fails(fault: &str, nemesis: &str) {
 #[needs(shell)]
 #[test]
 fn a_store_that_forgets_is_found_when_it_is_killed() {
-    fails("forgets", "kill");
+    fails(
+        "forgets",
+        &schedule("kill", "of = 'n1'", &[300, 600, 900], 50),
+        "",
+    );
 }
 
 #[needs(shell)]
 #[test]
 fn a_node_that_answers_itself_is_found_without_faults() {
-    fails("answers-itself", "none");
+    fails("answers-itself", "", "--faults none");
 }
 
 #[needs(shell)]
 #[test]
 fn a_cut_parts_nodes_that_speak_by_sockets_of_ipv6() {
-    fails("remembers", "partition");
+    fails(
+        "remembers",
+        &schedule("partition", "of = 'n2'", &[200], 1200),
+        "",
+    );
 }
 
-#[needs(shell)]
+#[needs(shell, ptrace)]
 #[test]
 fn what_says_nothing_of_the_store_is_not_judged() {
     let past = "listening port; give it {port.n1.client} instead of {listen.client}";
     let unreached = " UNKNOWN  no operation succeeded: ";
-    for (node, client, nemesis, part) in [
-        ("goes-past", "", "partition", past),
-        ("", "never-connects", "none", unreached),
+    let partition = schedule("partition", "of = 'n2'", &[300], 300);
+    for (subject, flags, part) in [
+        (file("goes-past", "") + &partition, "--real-time", past),
+        (
+            file("", "never-connects"),
+            "--faults none --virtual-time",
+            unreached,
+        ),
     ] {
-        let flags = format!("--faults {nemesis} --time-limit 3 --seed 2 --real-time");
-        let ended = audit(&Place::new(), &file(node, client), &flags).with(2);
+        let ended = audit(&Place::new(), &subject, &format!("--time-limit 1 {flags}")).with(2);
         says(&ended.out, &[part]);
     }
 }
@@ -168,10 +202,16 @@ fn a_client_may_take_longer_to_start_than_an_operation() {
     assert!(!history.contains("no answer in time"), "{history}");
 }
 
+/// Audits a file whose programs have 300 ms to start, which is certainly enough only in virtual time. Returns the report.
+fn timed_out(file: &str) -> String {
+    let short = file.replace("timeout_ms = 30000", "timeout_ms = 300");
+    let flags = "--virtual-time --seed 0";
+    audit(&Place::new(), &short, flags).with(2).out
+}
+
 /// Programs of nodes or clients that cannot begin, and parts of the reports about them.
 const CANNOT_BEGIN: &str = r#"
     node ends-at-start:  exited before its health check passed (exit status: 3) … /nodes/0/n … .log: …     panic: I cannot begin
-    node never-serves:  did not pass its health check within 300 ms: cannot connect to port …     still thinking
     node goes-to-the-background: forked into the background: its command exited (exit status: 0) and left subject (pid … Run it in the foreground
     client speaks-rubbish: wrote an invalid reply: The value is 3, I think. … Expected one line such as … The request was {"f":"read"}.
     client speaks-rubbish:     warning: I am not sure about JSON
@@ -181,8 +221,7 @@ const CANNOT_BEGIN: &str = r#"
 #[test]
 fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
     let assert_says = |file: &str, parts: &[&str]| {
-        let short = file.replace("timeout_ms = 3000", "timeout_ms = 300");
-        says(&audit(&Place::new(), &short, "").with(69).err, parts);
+        says(&audit(&Place::new(), file, "").with(69).err, parts);
     };
     for line in CANNOT_BEGIN.trim().lines() {
         let (program, parts) = line.split_once(": ").unwrap();
@@ -193,18 +232,21 @@ fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
         }
     }
 
-    let asks = r#"command = ["sh", "-c", "echo still loading; exit 1"]"#;
-    let asks = file("", "").replace("tcp = \"client\"", asks);
-    assert_says(
-        &asks,
-        &[
-            "did not pass its health check",
-            ".health.log:\n    still loading",
-        ],
-    );
     let missing = file("", "").replace(&subject(), "no-such-program");
     let part = "`no-such-program` is not on PATH";
     assert_says(&missing, &[part]);
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn a_node_that_never_gets_healthy_is_shown_with_its_log() {
+    let late = "did not pass its health check within 300 ms";
+    let report = timed_out(&file("never-serves", ""));
+    says(&report, &[late, "cannot connect to port", "still thinking"]);
+
+    let asks = r#"command = ["sh", "-c", "echo still loading; exit 1"]"#;
+    let report = timed_out(&file("", "").replace("tcp = \"client\"", asks));
+    says(&report, &[late, ".health.log:", "still loading"]);
 }
 
 #[needs(shell)]
@@ -261,7 +303,7 @@ fn each_node_is_started_once_a_run() {
         subject()
     );
     let file = file("", "").replacen(&format!(r#"command = ["{}""#, subject()), &counted, 1);
-    let flags = "--faults none --time-limit 1 --seeds 0..2 --real-time";
+    let flags = "--faults none --time-limit 1 --seeds 0..2 --real-time --fail-on invalid";
     audit(&place, &file, flags).with(0);
     assert_eq!(place.read("starts").lines().count(), 6);
 }
@@ -287,10 +329,9 @@ fn nodes_may_start_in_order() {
 /// Programs that name the leader, and parts of the reports about them.
 const LEADERS: &str = r#"
     echo I know nothing >&2; exit 5 → the [leader] program exited (exit status: 5) without naming a leader …     I know nothing
-    echo 127.0.0.1:7001 → without naming a leader; it wrote `127.0.0.1:7001` … the leader's name (n1, n2, n3)
-    sleep 60 → the [leader] program ran for 3 s without naming a leader"#;
+    echo 127.0.0.1:7001 → without naming a leader; it wrote `127.0.0.1:7001` … the leader's name (n1, n2, n3)"#;
 
-#[needs(shell)]
+#[needs(shell, ptrace)]
 #[test]
 fn a_program_that_does_not_say_who_leads_is_told() {
     for line in LEADERS.trim().lines() {
@@ -299,6 +340,10 @@ fn a_program_that_does_not_say_who_leads_is_told() {
         let ended = audit(&Place::new(), &(file("", "") + &leader), "").with(69);
         says(&ended.err, &parts.split(" … ").collect::<Vec<_>>());
     }
+
+    let silent = timed_out(&(file("", "") + "[leader]\ncommand = ['sleep', '60']"));
+    says(&silent, &["ran for 0.3 s without naming a leader"]);
+
     // A program that has named the leader may end.
     let leader = "[leader]\ncommand = [\"echo\", \"n1\"]\n";
     let flags = "--faults none --time-limit 1";
@@ -346,7 +391,7 @@ fn former_names_of_flags_keep_their_meaning() {
         "tribunal.toml",
         "[profile.default]\nnemesis = 'none'\njobs = 4\n",
     );
-    let flags = "--concurrency 1 --run-limit 20m --time-limit 1 --real-time -v";
+    let flags = "--concurrency 1 --run-limit 20m --time-limit 1 --real-time --fail-on invalid -v";
     let mut audit = place.command(&format!("audit subject.toml {flags}"));
     let ended = audit.env("TRIBUNAL_FILE_NODE_COUNT", "1").output();
     let ended = Ended::from(ended.unwrap()).with(0);
@@ -369,8 +414,8 @@ fn a_client_log_has_the_number_of_the_client_in_the_history() {
     let file = file("", "").replace(&command, r#""sh", "{here}/client.sh""#);
     audit(
         &place,
-        &file,
-        "--faults none --nodes 1 --clients 2 --time-limit 1 --real-time",
+        &(file + "recovery_ms = 500"),
+        "--faults none --nodes 1 --clients 2 --ops 30 --time-limit 10m --real-time",
     );
 
     let history = place.file("live/0/history.jsonl");

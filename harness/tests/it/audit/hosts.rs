@@ -4,9 +4,9 @@ use std::process::{Child, Command};
 
 use tribunal_test_needs::needs;
 
-use crate::audit::file::{apart, audit, subject};
+use crate::audit::file::{apart, audit, audit_until_decided, subject};
 use crate::support::invocation::Place;
-use crate::support::says;
+use crate::support::{says, schedule};
 
 /// Three machines, which are this one with three addresses.
 const HOSTS: &str = r#"
@@ -20,8 +20,8 @@ run = ["env", "MACHINE={host}"]
 #[test]
 fn nodes_are_started_killed_and_paused_by_a_prefix() {
     let place = Place::new();
-    let flags = "--faults kill,pause --time-limit 6";
-    let ended = audit(&place, &(apart() + HOSTS), flags).with(0);
+    let faults = schedule("kill", "", &[300], 300) + &schedule("pause", "", &[1000], 300);
+    let ended = audit_until_decided(&place, &(apart() + HOSTS + &faults), "--time-limit 2").with(0);
     let told = [
         "3 nodes on red, green, blue",
         "real time (nodes are on remote hosts",
@@ -47,7 +47,11 @@ fn nodes_that_run_already_are_audited_and_left_alone() {
         })
         .collect();
 
-    let ended = audit(&place, &(apart() + &hosts), "--faults none --time-limit 2");
+    let ended = audit(
+        &place,
+        &(apart() + &hosts),
+        "--faults none --ops 50 --time-limit 10m",
+    );
     let killed = audit(&place, &(apart() + &hosts), "--faults kill");
     for mut node in nodes {
         assert!(node.try_wait().unwrap().is_none(), "it was ended");

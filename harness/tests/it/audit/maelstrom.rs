@@ -33,9 +33,8 @@ pub(crate) fn audit(place: &Place, flags: &str, program: &str) -> Ended {
 }
 
 /// Requires that a program passes under all faults of the swarm.
-fn passes(workload: &str, program: &str, seeds: u64) {
-    let flags =
-        format!("--workload {workload} --faults swarm --seeds 0..{seeds} --check-determinism 3");
+fn passes(workload: &str, program: &str, size: &str) {
+    let flags = format!("--workload {workload} --faults swarm {size} --check-determinism 3");
     let ended = audit(&Place::new(), &flags, program).with(0);
     says(&ended.out, &["✓ VALID  ", "run twice: identical"]);
 }
@@ -45,7 +44,11 @@ fn correct_programs_in_rust_pass_for_every_workload() {
     let workloads = "echo unique-ids broadcast g-set g-counter pn-counter lin-kv kafka txn-list-append \
                      txn-rw-register";
     for workload in workloads.split(' ') {
-        passes(workload, &rust(workload), scaled(4));
+        passes(
+            workload,
+            &rust(workload),
+            &format!("--seeds 0..{}", scaled(4)),
+        );
     }
 }
 
@@ -61,20 +64,26 @@ fn correct_programs_in_python_pass_for_every_workload() {
         ("pn-counter", "counter.py"),
         ("lin-kv", "lin_kv.py"),
     ] {
-        passes(workload, &python(program), 1);
+        passes(
+            workload,
+            &python(program),
+            "--seeds 0..1 --nodes 2 --ops 60",
+        );
     }
 }
 
-/// Requires that a broken program fails with this explanation, and that the failure replays after as much shrinking
-/// as there was time for. The correct program must pass with the same seed.
+/// Requires that a broken program fails with this explanation, and that the failure replays after a little
+/// shrinking. The correct program must pass with the same seed.
 fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
-    let flags = format!("--workload {workload} --faults {faults} --check-determinism 0");
-    let search = format!("{flags} --seeds 0..6 --jobs 1 --shrink-budget 1s --expect invalid");
+    let flags =
+        format!("--workload {workload} --faults {faults} --nodes 3 --ops 60 --check-determinism 0");
+    let search = format!("{flags} --seeds 0..50 --jobs 1 --shrink-runs 3 --expect invalid");
     let place = Place::new();
     let found = audit(&place, &search, &rust(broken)).with(0);
     says(&found.out, &[" INVALID  ", because]);
     let finding = &place.json("verdict.json")["findings"][0];
     assert_eq!(finding["replays"], true, "{finding}");
+    assert_eq!(finding["shrinking"]["tried"], 3, "{finding}");
 
     let command = finding["replay_command"].as_str().expect("it replays");
     let command = command.trim_start_matches("tribunal ");
@@ -111,7 +120,7 @@ fn broken_programs_are_found_and_explained() {
 #[test]
 fn a_failure_is_shrunk_to_a_few_steps() {
     let place = Place::new();
-    let flags = "--workload kv --faults none --nodes 2 --ops 40 --seed 0 --shrink-budget 20m";
+    let flags = "--workload kv --faults none --nodes 2 --ops 40 --seed 0";
     audit(&place, flags, &rust("kv-from-local-memory"))
         .with(1)
         .says("stale read");
@@ -126,13 +135,11 @@ const MISBEHAVING: &str = r#"
     writes-no-json: wrote a line that is not a message: Thank you for your message! … expected value
     ends: exited unexpectedly (exit status: 7) … panic: I cannot go on … please echo
     floods: flooded its output with … and again
-    does-not-answer-init: did not answer init with init_ok … Does the program flush
     is-an-impostor: sent a message as "n9"
     answers-something-else: answered {"echo":"please echo … the reply to echo must be echo_ok or error"#;
 
 fn breaks_the_protocol(flags: &str, program: &str, parts: &[&str]) {
-    let flags =
-        format!("--workload echo --faults none --nodes 2 --seeds 0..3 --shrink off {flags}");
+    let flags = format!("--workload echo --faults none --nodes 2 --seed 0 --shrink off {flags}");
     let ended = audit(&Place::new(), &flags, &rust(program)).with(1);
     says(&ended.out, parts);
     says(&ended.out, &["violates maelstrom-protocol"]);
@@ -154,6 +161,22 @@ fn programs_that_break_the_protocol_are_told_so() {
         "bytes unread on its standard input",
     ];
     breaks_the_protocol(flags, "stops-reading", &parts);
+}
+
+fn does_not_answer_init(flags: &str) {
+    let parts = ["did not answer init with init_ok", "Does the program flush"];
+    breaks_the_protocol(flags, "does-not-answer-init", &parts);
+}
+
+#[test]
+fn a_program_that_does_not_answer_init_is_told_to_flush() {
+    does_not_answer_init("");
+}
+
+#[test]
+#[ignore = "waits for 20 s; ci/nightly.sh runs it"]
+fn a_program_that_does_not_answer_init_in_real_time_is_told_to_flush() {
+    does_not_answer_init("--real-time --time-limit 2");
 }
 
 #[needs(shell)]
@@ -178,7 +201,7 @@ fn a_program_that_cannot_be_started_is_unavailable() {
     let place = Place::new();
     let missing = audit(&place, "--workload echo", "no-such-program").with(69);
     says(&missing.err, &["`no-such-program` is not on PATH"]);
-    let ends = audit(&place, "--workload echo", "sh -c false").with(69);
+    let ends = audit(&place, "--workload echo --seed 0", "sh -c false").with(69);
     says(
         &ends.err,
         &["exited before it answered init (exit status: 1)"],
@@ -206,12 +229,14 @@ fn a_program_that_is_not_deterministic_is_told_where_it_parts() {
 fn real_time_has_the_same_faults() {
     let flags =
         "--workload lin-kv --faults all --fault-interval 0.3 --real-time --time-limit 4 --rate 40";
-    let ended = audit(&Place::new(), flags, &rust("lin-kv")).with(0);
+    let correct = format!("audit maelstrom -v {flags} -- {}", rust("lin-kv"));
+    let ended = Place::new().run_until_decided(&correct).with(0);
     let faults = [" kill", " packet fault", " partition", " pause"];
     says(&ended.out, &faults);
     says(&ended.out, &["runs in real time cannot be repeated"]);
-    let flags = format!("{flags} --expect invalid");
-    let found = audit(&Place::new(), &flags, &rust("kv-from-local-memory"));
+
+    let flags = "--workload lin-kv --faults none --real-time --time-limit 1 --rate 40 --runs 50 --expect invalid";
+    let found = audit(&Place::new(), flags, &rust("kv-from-local-memory"));
     says(
         &found.with(0).out,
         &["not linearizable", "This run used real time"],

@@ -29,7 +29,7 @@ fn what_the_protocol_allows_is_valid() {
         ("unique-ids", "ids-from-n0"),
         ("unique-ids", "is-not-deterministic"),
     ] {
-        let flags = format!("--workload {workload} --seeds 0..2");
+        let flags = format!("--workload {workload} --nodes 2 --seeds 0..1");
         let ended = judged(&flags, program).with(0);
         says(&ended.out, &["✓ VALID  "]);
         assert!(!ended.err.contains(HAS_TIMERS), "{program}: {}", ended.err);
@@ -54,7 +54,7 @@ fn programs_with_timers_run_in_virtual_time() {
         ("broadcast", "broadcast-by-a-slow-clock"),
     ] {
         let ended = judged(
-            &format!("--workload {workload} --time-limit 3 --seeds 0..2"),
+            &format!("--workload {workload} --nodes 3 --time-limit 3 --seeds 0..1"),
             program,
         )
         .with(0);
@@ -119,5 +119,5 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
         Ended::from(output.expect("unshare starts"))
     };
     says(&run("").with(69).err, &["use `--real-time`"]);
-    run("--wall-clock --time-limit 1").with(0);
+    run("--wall-clock --time-limit 1 --fail-on invalid").with(0);
 }

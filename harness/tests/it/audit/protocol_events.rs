@@ -2,7 +2,7 @@
 
 use tribunal_test_needs::needs;
 
-use crate::audit::file::{audit, file};
+use crate::audit::file::{audit, audit_until_decided, file};
 use crate::support::invocation::Place;
 
 /// Returns the events of a node that appends these entries, each with its term, and commits the first.
@@ -102,7 +102,7 @@ fn a_servers_output_is_checked_in_both_kinds_of_time() {
     let (place, store) = (logs(), store_with("cat {here}/{node}.log", ""));
     for time in ["--real-time", "--virtual-time"] {
         let flags = format!("{SHORT} --faults none {time}");
-        audit(&place, &store, &format!("{flags} --nodes 2"))
+        audit_until_decided(&place, &store, &format!("{flags} --nodes 2"))
             .with(0)
             .says("3 raft properties hold, including log-matching");
         audit(&place, &store, &flags).with(1).says("n3.log:3: {");

@@ -5,6 +5,7 @@ use tribunal_test_needs::needs;
 use crate::audit::maelstrom::{audit as audit_program, rust};
 use crate::investigate::regressions::store_with;
 use crate::support::invocation::{Ended, Place};
+use crate::support::schedule;
 
 const SUBJECT: &str = r#"
 nodes = 1
@@ -16,20 +17,27 @@ operation.read.request = ["GET", "{key}"]
 operation.write.request = ["SET", "{key}", "{value}"]
 "#;
 
-const ONE_RUN: &str = "--time-limit 3 --seed 0";
-const SEARCH: &str = "--faults kill --time-limit 2 --seeds 0.. --budget 10m --expect invalid";
+const ONE_RUN: &str = "--time-limit 1.5";
+const SEARCH: &str = "--faults kill --time-limit 2 --runs 200 --expect invalid";
+
+const FIRST_WARM_SEED: u64 = 3 << 62;
 
 /// The first run after a warm-up of full depth.
-const DEEP_SEED: u64 = (3 << 62) + 2_048;
+const DEEP_SEED: u64 = FIRST_WARM_SEED + 2_048;
 
 /// The first warm run of a single node that has the profile `timers`.
-const FIRST_TIMERS_SEED: u64 = (3 << 62) + 8;
+const FIRST_TIMERS_SEED: u64 = FIRST_WARM_SEED + 8;
 
 /// Returns a folder with the store, whose subject file has these further lines.
 pub(crate) fn store(lines: &str) -> Place {
     let place = Place::with("subject.toml", format!("{SUBJECT}{lines}"));
     place.write("store.py", include_str!("search/store.py"));
     place
+}
+
+/// Returns the store with a schedule that restarts it once.
+fn restarted_store(lines: &str) -> Place {
+    store(&(lines.to_owned() + &schedule("kill", "", &[700], 100)))
 }
 
 fn audit(place: &Place, bug: &str, flags: &str) -> Ended {
@@ -41,14 +49,15 @@ fn audit(place: &Place, bug: &str, flags: &str) -> Ended {
 #[needs(python3, ptrace)]
 #[test]
 fn stops_and_upgrades_find_what_kills_do_not() {
-    let place = store("");
+    let under = |fault, bug| {
+        let place = store(&schedule(fault, "", &[700], 100));
+        audit(&place, bug, &format!("{ONE_RUN} --keys 20"))
+    };
+
     for (bug, fault) in [("shutdown", "stop"), ("new-format", "upgrade")] {
-        let flags = format!("{ONE_RUN} --keys 20 --faults");
-        audit(&place, bug, &format!("{flags} {fault}"))
-            .with(1)
-            .says(&format!("{fault} n1"));
-        audit(&place, bug, &format!("{flags} kill")).with(0);
-        audit(&place, "none", &format!("{flags} {fault}")).with(0);
+        under(fault, bug).with(1).says(&format!("{fault} n1"));
+        under("kill", bug).with(0);
+        under(fault, "none").with(0);
     }
 }
 
@@ -82,27 +91,24 @@ fn clocks_jump_by_hours_unless_the_file_limits_that() {
 #[needs(python3, ptrace)]
 #[test]
 fn a_hang_is_a_finding_and_a_slow_recovery_is_not() {
-    let (place, flags) = (store(""), format!("{ONE_RUN} --faults kill"));
-    audit(&place, "hang", &flags)
+    let place = restarted_store("");
+    audit(&place, "hang", ONE_RUN)
         .with(1)
         .says("the cluster answered nothing for 150 s after all faults had ended\n")
         .says("n1: 1 thread waiting on a pipe, in read");
     place.run("replay").with(1).says("identical");
 
-    audit(&place, "slow-start", &flags).with(0);
-    audit(&store("faults.recovery_ms = 20_000"), "slow-start", &flags).with(1);
+    audit(&place, "slow-start", ONE_RUN).with(0);
+    let impatient = restarted_store("faults.recovery_ms = 20_000");
+    audit(&impatient, "slow-start", ONE_RUN).with(1);
 }
 
 #[needs(python3, ptrace)]
 #[test]
 fn only_the_named_faults_may_need_an_operator() {
-    let flags = format!("{ONE_RUN} --faults kill");
     let needing = |fault| {
-        audit(
-            &store(&format!("faults.needs_operator = ['{fault}']")),
-            "hang",
-            &flags,
-        )
+        let place = restarted_store(&format!("faults.needs_operator = ['{fault}']"));
+        audit(&place, "hang", ONE_RUN)
     };
 
     needing("kill").with(0).says("which needs an operator");
@@ -112,21 +118,33 @@ fn only_the_named_faults_may_need_an_operator() {
 
 #[needs(python3, ptrace)]
 #[test]
-fn a_failure_after_a_warm_up_repeats_by_its_seed() {
+#[ignore = "tests the power of the search; ci/nightly.sh runs it"]
+fn a_long_warm_up_finds_a_bug_that_needs_a_long_log() {
     let place = store("faults.value_bytes_max = 0");
     audit(&place, "long-log", SEARCH).with(0);
     let verdict = place.json("verdict.json");
     assert!(verdict["search"]["warm_ups"][1]["updates"].as_u64() > Some(1_000));
 
-    // A replay takes no snapshot.
     place.run("replay").with(1).says("identical");
-    let seed = &verdict["findings"][0]["seeds"][0];
-    audit(
-        &place,
-        "long-log",
-        &format!("--faults kill --time-limit 2 --seed {seed}"),
-    )
-    .with(1);
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_failure_after_a_warm_up_repeats_by_its_seed() {
+    let place = store_with("sys.exit('no index')");
+    let flags = "--faults kill --time-limit 2 --without depth";
+    audit(&place, "none", &format!("{flags} --runs 3 --budget 10m")).with(1);
+    let verdict = place.json("verdict.json");
+    let seeds = verdict["findings"][0]["seeds"].as_array().unwrap();
+    let warm = seeds
+        .iter()
+        .find(|seed| seed.as_u64() >= Some(FIRST_WARM_SEED));
+    let warm = warm.expect("a warm run fails");
+
+    // The search has continued from a snapshot, and a replay takes none.
+    let replay = format!("replay target/tribunal/latest/nodes/{warm}");
+    place.run(&replay).with(1).says("identical");
+    audit(&place, "none", &format!("{flags} --seed {warm}")).with(1);
 }
 
 #[needs(python3, ptrace)]
@@ -134,7 +152,7 @@ fn a_failure_after_a_warm_up_repeats_by_its_seed() {
 fn hints_name_the_whole_seed_of_a_warm_run() {
     let (place, seed) = (
         store_with("print('ERROR: no index', file=sys.stderr)"),
-        3_u64 << 62,
+        FIRST_WARM_SEED,
     );
     audit(
         &place,
@@ -146,23 +164,25 @@ fn hints_name_the_whole_seed_of_a_warm_run() {
 
 #[needs(python3, ptrace)]
 #[test]
-fn large_values_go_only_to_a_server_that_takes_them() {
-    let place = store("");
-    audit(
-        &place,
-        "long-line",
-        &format!("{SEARCH} --keys 30 --without depth"),
-    )
-    .with(0);
+#[ignore = "tests the power of the search; ci/nightly.sh runs it"]
+fn large_values_find_a_bug_that_needs_them() {
+    let flags = format!("{SEARCH} --keys 30 --without depth");
+    audit(&store(""), "long-line", &flags).with(0);
+}
 
-    let flags = "--faults kill --time-limit 2 --runs 6 --without depth -v";
-    audit(&place, "numbers-only", flags)
+#[needs(python3, ptrace)]
+#[test]
+fn large_values_go_only_to_a_server_that_takes_them() {
+    let flags = "--faults none --time-limit 1 --runs 6 --without depth -v";
+    audit(&store(""), "none", flags).says("values up to");
+    audit(&store(""), "numbers-only", flags)
         .with(0)
         .says("no large values");
 }
 
 #[needs(python3, ptrace)]
 #[test]
+#[ignore = "tests the power of the search; ci/nightly.sh runs it"]
 fn outages_outlast_a_timer_that_the_server_sets() {
     // The store forgets its data if it was down for 100 s.
     let place = store("faults.value_bytes_max = 0");

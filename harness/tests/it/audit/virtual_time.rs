@@ -9,7 +9,7 @@ use tribunal_test_needs::needs;
 use crate::audit::file;
 use crate::audit::maelstrom::{audit, rust};
 use crate::support::invocation::{Ended, Place};
-use crate::support::says;
+use crate::support::{says, schedule};
 
 #[needs(ptrace)]
 #[test]
@@ -97,7 +97,8 @@ fn a_counted_search_stops_at_its_first_failure() {
 fn a_stale_read_of_etcd_is_found_and_replays() {
     let place = Place::new();
     // Which seed shows the error depends on the machine.
-    let flags = "--seeds 0..20 --expect invalid --faults partition --time-limit 8 --shrink off";
+    let flags =
+        "--seeds 0..20 -j 1 --expect invalid --faults partition --time-limit 8 --shrink off";
     let ended = place.run(&format!(
         "audit etcd/serializable -v --virtual-time {flags}"
     ));
@@ -134,21 +135,17 @@ fn a_program_that_cannot_start_has_no_answer() {
     assert!(ended.code.is_some_and(|code| code >= 2), "{ended:?}");
 }
 
-/// Finds a failure, and shrinks it as far as it goes: on a busy machine, the usual minute can end before that. With
-/// several jobs, the load would decide which other seeds end in time to count.
-const TO_THE_END: &str = "--expect invalid --shrink-budget 20m --jobs 1";
-
-/// Audits the example store without any flag about time.
-fn store(place: &Place, fault: &str, flags: &str) -> Ended {
-    file::audit(place, &file::file(fault, ""), flags)
+/// Audits the example store, whose first node is hit twice by a fault.
+fn store_under(place: &Place, mistake: &str, fault: &str) -> Ended {
+    let subject = file::file(mistake, "") + &schedule(fault, "of = 'n1'", &[300, 700], 100);
+    file::audit(place, &subject, "--time-limit 1.2 -w kv --keys 6")
 }
 
 #[needs(ptrace)]
 #[test]
 fn a_server_that_forgets_is_found_and_replays() {
     let place = Place::new();
-    let flags = "--faults kill --time-limit 3 --rate 100 --seeds 0..5";
-    let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
+    let ended = store_under(&place, "forgets", "kill").with(1);
     let told = [
         "✗ INVALID  lost write",
         " to 1 fault; ",
@@ -192,8 +189,7 @@ fn a_server_that_forgets_is_found_and_replays() {
         .with(64)
         .says("its nodes are n1, n2, n3");
 
-    let seed = &place.json("verdict.json")["findings"][0]["seed"];
-    for run in [seed.to_string(), format!("{seed}-smaller")] {
+    for run in ["0", "0-smaller"] {
         let again = place.run(&format!("replay target/tribunal/latest/nodes/{run}"));
         says(&again.with(1).out, &["not linearizable", "identical: "]);
     }
@@ -227,21 +223,19 @@ fn runs_that_are_too_short_for_their_faults_lead_to_longer_ones() {
 #[test]
 fn a_power_failure_takes_back_what_was_not_synced() {
     let place = Place::new();
-    let flags = "--faults disk --time-limit 3 --rate 100 --seeds 0..5";
-    let sound = store(&place, "syncs", flags).with(0);
+    let sound = store_under(&place, "syncs", "disk:lose").with(0);
     says(&sound.out, &["more; test them with --faults all"]);
     says(
         &sound.out,
         &["✓ VALID  linearizable", "virtual time", "nodes lost power"],
     );
 
-    let ended = store(&place, "", &format!("{flags} {TO_THE_END}")).with(0);
+    let ended = store_under(&place, "", "disk:lose").with(1);
     says(
         &ended.out,
         &["not linearizable", " to 1 fault; ", " not synced"],
     );
-    let seed = &place.json("verdict.json")["findings"][0]["seed"];
-    for run in [seed.to_string(), format!("{seed}-smaller")] {
+    for run in ["0", "0-smaller"] {
         let again = place.run(&format!("replay target/tribunal/latest/nodes/{run}"));
         says(&again.with(1).out, &["not linearizable", "identical: "]);
     }
@@ -251,13 +245,13 @@ fn a_power_failure_takes_back_what_was_not_synced() {
 #[test]
 fn nodes_with_addresses_of_their_own_replay() {
     let place = Place::new();
-    let flags =
-        "--virtual-time --network namespaces --faults partition --time-limit 3 --seeds 2..3";
-    let ended = file::audit(&place, &file::apart(), flags).with(0);
+    let subject = file::apart() + &schedule("partition", "of = 'n2'", &[300], 300);
+    let flags = "--virtual-time --network namespaces --time-limit 1";
+    let ended = file::audit(&place, &subject, flags).with(0);
     ended
         .says("3 nodes in network namespaces")
         .injected("partition");
-    let again = place.run("replay target/tribunal/latest/nodes/2").with(0);
+    let again = place.run("replay target/tribunal/latest/nodes/0").with(0);
     says(&again.out, &["VALID  ", "identical: "]);
 }
 
@@ -301,8 +295,7 @@ fn nothing_is_left_of_an_audit_that_was_killed() {
 #[test]
 fn nobody_goes_past_a_cut() {
     let place = Place::new();
-    let flags = "--faults partition --time-limit 3 --seed 2";
-    let ended = store(&place, "goes-past", flags).with(0);
+    let ended = store_under(&place, "goes-past", "partition").with(0);
     ended.says("virtual time").injected("partition");
 }
 

@@ -3,10 +3,12 @@
 use std::path::Path;
 
 use tribunal_checkers::transactions::level::{Isolation, LEVELS};
+use tribunal_checkers::{Answer, CheckRequest, check_history};
 use tribunal_histories::format::load;
 use tribunal_histories::{BuildOptions, EventRecord, Format, synthetic};
 
 use crate::support::invocation::{Ended, Place};
+use crate::support::volume::stride;
 
 /// Returns the events of a file, without their line numbers.
 fn events(path: &Path) -> Vec<EventRecord> {
@@ -19,7 +21,7 @@ fn histories_of_every_model_are_judged_as_they_were_made() {
     let place = Place::new();
     for model in synthetic::registry().iter().map(|model| model.name) {
         for (invalid, code) in [("none", 0), ("early", 1), ("late", 1)] {
-            for (crashed, keys) in [("0", "1"), ("3", "2")] {
+            for (crashed, keys) in [("3", "2"), ("0", "1")].into_iter().step_by(stride()) {
                 let what = format!("--invalid {invalid} --crashed {crashed} --keys {keys}");
                 let generate = format!("generate --model {model} -o history.jsonl --quiet {what}");
                 let shape = "--ops 300 --concurrency 4 --unique --seed 5";
@@ -58,15 +60,29 @@ fn transactions_hold_the_level_that_was_asked_for_and_break_the_next() {
         for (model, invalid) in [("txn-list-append", "early"), ("txn-rw-register", "late")] {
             let level = anomaly.holds;
             let what = format!("--model {model} --invalid {invalid} --level {level}");
-            let shape = "--ops 200 --keys 3 --seed 4 --crashed 3";
+            let shape = "--ops 80 --keys 3 --seed 4 --crashed 3";
             let generate = format!("generate -o history.edn --quiet {what} {shape}");
             place.run(&generate).with(0);
             let check = format!("check history.edn --model {model} --quiet");
+            let loaded = load(
+                place.path().join("history.edn"),
+                None,
+                BuildOptions::default(),
+            );
+            let history = loaded.unwrap().history;
             for level in &LEVELS {
-                let ended = place.run(&format!("{check} --order none --level {}", level.name));
-                let expected = i32::from(!holds.implies(level.level));
-                assert_eq!(ended.code, Some(expected), "{what}: {ended:?}");
+                let request = CheckRequest::new(format!("{model} at {}", level.name));
+                let verdict = check_history(&history, &request, &|| false).unwrap();
+                let expected = if holds.implies(level.level) {
+                    Answer::Valid
+                } else {
+                    Answer::Invalid
+                };
+                assert_eq!(verdict.answer(), expected, "{what}, at {}", level.name);
             }
+            place
+                .run(&format!("{check} --order none --level {level}"))
+                .with(0);
             place.run(&check).with(1);
         }
     }

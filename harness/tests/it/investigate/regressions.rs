@@ -6,8 +6,7 @@ use crate::audit::search::store;
 use crate::support::invocation::Place;
 
 const FILE: &str = "tribunal-regressions.txt";
-const AUDIT: &str =
-    "audit subject.toml --virtual-time --clients 2 --faults kill --time-limit 2 --shrink off";
+const AUDIT: &str = "audit subject.toml --virtual-time --clients 2 --faults kill --time-limit 2 --rate 20 --shrink off";
 
 /// Returns a store that runs this line whenever it is restarted.
 pub(crate) fn store_with(line: &str) -> Place {

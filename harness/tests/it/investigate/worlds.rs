@@ -11,8 +11,7 @@ use crate::support::invocation::Place;
 /// A branch of seed 8 at 0.5 s. Its world is started with seed 8.
 const BRANCH: u64 = 1 << 63 | (4 << 5 | 1) << 23 | 8;
 
-const PROFILE: &str =
-    "[profile.default]\nfaults = 'kill:all'\ntime-limit = 3\nrate = 100\nshrink-runs = 1\n";
+const PROFILE: &str = "[profile.default]\nfaults = 'kill:all'\ntime-limit = 2\nrate = 30\nkeys = 4\nshrink-runs = 1\n";
 
 /// Records a failure of two workloads, and leaves it unshrunk.
 fn recorded() -> Place {
@@ -58,7 +57,7 @@ fn shrinking_continues_from_the_shrunk_run() {
     let variables = || place.json(&format!("nodes/{BRANCH}/world.json"))["variables"].take();
     let recorded = variables();
 
-    let left = shrink("shrink");
+    let left = shrink("shrink --shrink-runs 4");
     assert!(left.is_some());
     assert_eq!(variables(), recorded);
     assert_eq!(shrink("shrink --budget 1ms"), left);

@@ -120,6 +120,9 @@ enum Limit {
     NeedsPytest,
 }
 
+/// A sample has one feature in this many.
+const SAMPLE_STRIDE: usize = 5;
+
 #[derive(Clone, Copy)]
 struct Cell {
     feature: &'static Feature,
@@ -216,7 +219,7 @@ fn assert_all_hold(cells: impl Iterator<Item = Cell>) {
     );
 }
 
-/// Runs every second cell on a diagonal of the table. `MATRIX_CELLS` is the number of another diagonal, or
+/// Runs every fifth cell on a diagonal of the table. `MATRIX_CELLS` is the number of another diagonal, or
 /// `FEATURE/MISTAKE`, where an empty name stands for all.
 #[needs(cc, ptrace)]
 #[test]
@@ -232,8 +235,8 @@ fn sample() {
         .parse()
         .expect("MATRIX_CELLS is a number or FEATURE/MISTAKE");
     let diagonal = FEATURES.iter().zip(seed..);
-    let half = diagonal.filter(|(_, column)| column.is_multiple_of(2));
-    assert_all_hold(half.filter_map(|(feature, column)| {
+    let sample = diagonal.filter(|(_, column)| column.is_multiple_of(SAMPLE_STRIDE));
+    assert_all_hold(sample.filter_map(|(feature, column)| {
         let cells =
             Cell::of(feature).filter(|it| !matches!(it.limit(), Some(NeedsFuse | NeedsPytest)));
         let cells: Vec<_> = cells.collect();

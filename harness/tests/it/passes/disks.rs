@@ -5,16 +5,14 @@ use std::fs;
 use tribunal_test_needs::needs;
 
 use super::world::store_after;
-use super::{audits, store};
+use super::{POWER, audits, loses_power_in_real_time, power_failures, store};
 use crate::support::invocation::Place;
-
-const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
 
 #[needs(cc, ptrace)]
 #[test]
 fn a_large_mapping_loses_what_was_not_synced() {
     audits(
-        &store(""),
+        &store(&power_failures()),
         POWER,
         "1 --set how=map,large,memcpy => not linearizable
          0 --set how=map,large,memcpy,fsync -v => power failures discarded data",
@@ -25,7 +23,7 @@ fn a_large_mapping_loses_what_was_not_synced() {
 #[test]
 fn msync_covers_only_its_range() {
     audits(
-        &store(""),
+        &store(&power_failures()),
         POWER,
         "1 --set how=map,memcpy,msync-header => not linearizable
          0 --set how=map,memcpy,msync-values",
@@ -36,7 +34,7 @@ fn msync_covers_only_its_range() {
 #[test]
 fn a_durable_write_covers_only_itself() {
     audits(
-        &store(""),
+        &store(&power_failures()),
         POWER,
         "1 --set how=pwrite,dsync-header => not linearizable
          0 --set how=dsync-values
@@ -47,11 +45,10 @@ fn a_durable_write_covers_only_itself() {
 #[needs(cc, fuse, namespaces)]
 #[test]
 fn a_durable_write_covers_only_itself_in_real_time() {
-    audits(
-        &store(""),
-        "store.toml --real-time --faults disk:lose --seeds 0..2",
-        "1 --set how=pwrite,dsync-header => not linearizable
-         0 --set how=dsync-values",
+    loses_power_in_real_time(
+        &store(&power_failures()),
+        "--set how=pwrite,dsync-header",
+        "--set how=dsync-values",
     );
 }
 
@@ -59,7 +56,7 @@ fn a_durable_write_covers_only_itself_in_real_time() {
 #[test]
 fn asynchronous_requests_count_one_by_one() {
     audits(
-        &store(""),
+        &store(&power_failures()),
         POWER,
         "1 --set how=aio => not linearizable
          1 --set how=aio-sync-first => not linearizable
@@ -70,7 +67,7 @@ fn asynchronous_requests_count_one_by_one() {
 #[needs(cc, ptrace)]
 #[test]
 fn data_outside_the_disk_is_untested() {
-    audits(&store(""), POWER, "2 --set how=pwrite --set path=/tmp/outside.db => no node wrote to its folder
+    audits(&store(&power_failures()), POWER, "2 --set how=pwrite --set path=/tmp/outside.db => no node wrote to its folder
          2 --set how=pwrite,journal --set path=/tmp/outside.db => n1 keeps data in /tmp/outside.db
          0 --set how=pwrite --set path=/tmp/outside.db --accept-untested faults => accepted as untested");
 }
@@ -84,7 +81,7 @@ fn a_shared_volume_loses_the_writes_of_the_node_that_lost_power() {
     fs::rename(place.path().join("store"), place.path().join("root/store")).unwrap();
     audits(
         &place,
-        "volume.yaml --seeds 0..3",
+        "volume.yaml --seeds 0..2",
         "1 --faults disk:lose --set how=pwrite => not linearizable
          0 --faults disk:lose --set how=pwrite,fsync
          2 --faults disk:lose --set how=pwrite --set other=db => one node maps and another writes
@@ -120,10 +117,10 @@ fn a_sync_error_needs_a_sync() {
 fn an_optional_fault_can_be_added_to_all() {
     audits(
         &store(""),
-        "store.toml --virtual-time --seeds 0..8",
-        "0 --set how=pwrite --faults all => power failures, clock faults and
-         1 --set how=pwrite --faults all,disk => not linearizable
-         0 --set how=pwrite,fsync --faults all,disk => nodes lost power
+        "store.toml --virtual-time --rate 20 --keys 3",
+        "0 --set how=pwrite --faults all --seeds 0..4 => power failures, clock faults and
+         0 --set how=pwrite --faults all,disk --seeds 0..50 --expect invalid => not linearizable
+         0 --set how=pwrite,fsync --faults all,disk --seeds 0..6 => nodes lost power
          64 --faults all,kill => unknown optional fault `kill`
          64 --faults swarm,dsik => did you mean `disk`?
          64 --faults none,disk => cannot be combined",

@@ -12,20 +12,41 @@ use crate::support::invocation::{Ended, Place, send_signal};
 
 const POLL: Duration = Duration::from_millis(20);
 
-/// The restarts after which a store without a disk has certainly lost a write.
+/// The restarts after which a store without a disk has lost a write in virtual time.
 const RESTARTS: usize = 6;
 
-/// Interrupts an endless run once its debug log has shown enough faults.
+/// A subject whose only client reads a value that nobody has written. Its second request shows that the first reply is
+/// in the history.
+const WRONG_READS: &str = r#"
+nodes = 1
+node.command = ["sleep", "infinity"]
+health.command = ["true"]
+workload.reads = { mix = [{ f = "read", key = "x" }], model = "register" }
+client.workloads = ["reads"]
+client.command = ["sh", "-c", """
+    while read -r _; do echo request >>{here}/log; echo '{{"type":"ok","value":7}}'; done"""]
+"#;
+
+/// Interrupts an endless run in virtual time after some restarts.
 fn interrupted(place: &Place, flags: &str) -> Ended {
-    let audit = format!(
-        "audit store.toml --faults kill --time-limit 1h --clients 2 --keys 8 --seed 0 {flags}"
-    );
-    let log = fs::File::create(place.path().join("log")).unwrap();
+    let flags = format!("--faults kill --clients 2 --keys 8 {flags}");
+    interrupted_after(place, &flags, "restart n1", RESTARTS)
+}
+
+/// Interrupts an endless run once a text is in the file `log` this often. The debug log goes there too.
+fn interrupted_after(place: &Place, flags: &str, text: &str, count: usize) -> Ended {
+    let audit = format!("audit store.toml --time-limit 1h --seed 0 {flags}");
+    let mut options = fs::File::options();
+    let log = options
+        .create(true)
+        .append(true)
+        .open(place.path().join("log"))
+        .unwrap();
     let mut command = place.command(&audit);
     command.env("TRIBUNAL_LOG", "nemesis=debug");
     let mut child = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
 
-    while place.read("log").matches("restart n1").count() < RESTARTS {
+    while place.read("log").matches(text).count() < count {
         assert_eq!(child.try_wait().unwrap(), None, "{}", place.read("log"));
         std::thread::park_timeout(POLL);
     }
@@ -52,8 +73,13 @@ fn an_interrupted_world_is_not_blamed_for_missing_final_reads() {
     assert!(place.file("nodes/0/history.jsonl").contains("write"));
 }
 
-#[needs(cc)]
+#[needs(shell)]
 #[test]
 fn an_interrupted_run_in_real_time_shows_its_violation() {
-    interrupted(&store(""), "--real-time --network loopback --set how=cache").says("INVALID");
+    let place = Place::with(
+        "store.toml",
+        WRONG_READS.to_owned() + "client.timeout_ms = 600_000",
+    );
+    let flags = "--real-time --network loopback --faults none --clients 1";
+    interrupted_after(&place, flags, "request\n", 2).says("INVALID");
 }

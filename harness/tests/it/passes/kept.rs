@@ -138,11 +138,19 @@ fn store_with_entry(more: &str, lines: &str) -> Place {
 #[needs(cc)]
 #[test]
 fn a_run_in_real_time_must_have_had_the_accepted_faults() {
-    let audit = "audit store.toml --real-time --network loopback --faults kill --time-limit 3 --seed 0 --keys 8 --set how=none";
-    for (needs, code) in [("power-failure", 1), ("restart", 0)] {
-        let place = store_with_entry("", &format!("accepted cache\nneeds {needs}"));
-        place.run(audit).with(code);
-    }
+    let kills = crate::support::schedule("kill", "", &[400, 900], 100);
+    let audit = |needs: &str, flags: &str| {
+        let place = store_with_entry(&kills, &format!("accepted cache\nneeds {needs}"));
+        place.run_until_decided(&format!(
+            "audit store.toml --real-time --network loopback --time-limit 1.5 --keys 3 --set how=none {flags}"
+        ))
+    };
+
+    // Each waits for seconds to see that the write stays lost.
+    std::thread::scope(|scope| {
+        scope.spawn(|| audit("power-failure", "--runs 20 --expect invalid").with(0));
+        audit("restart", "").with(0);
+    });
 }
 
 #[needs(cc, ptrace)]

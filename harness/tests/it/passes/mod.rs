@@ -25,6 +25,7 @@ mod world;
 use std::process::Command;
 
 use crate::support::invocation::Place;
+use crate::support::schedule;
 
 const SUBJECT: &str = include_str!("store.toml");
 
@@ -33,6 +34,25 @@ pub(crate) fn store(more: &str) -> Place {
     let place = compiled("store", include_str!("store.c"));
     place.write("store.toml", format!("{SUBJECT}{more}"));
     place
+}
+
+/// Returns a schedule of power failures. With three keys, some read follows a loss before a write does.
+fn power_failures() -> String {
+    schedule("disk:lose", "", &[200, 500, 800, 1100, 1400], 50)
+}
+
+/// The arguments for a store with that schedule.
+const POWER: &str = "store.toml --virtual-time --keys 3";
+
+/// Requires that a store with that schedule loses a write in real time with the first flags, and none with the second.
+#[track_caller]
+fn loses_power_in_real_time(place: &Place, broken: &str, correct: &str) {
+    let audit = "audit store.toml --real-time --keys 3 --time-limit 2 --clients 2";
+    let until_found = format!("{audit} {broken} --runs 20 --expect invalid");
+    place.run(&until_found).with(0).says("not linearizable");
+    place
+        .run_until_decided(&format!("{audit} {correct}"))
+        .with(0);
 }
 
 /// Returns a folder with a program that is compiled from C.

@@ -5,10 +5,8 @@ use std::process::Command;
 
 use tribunal_test_needs::needs;
 
-use super::{SUBJECT, audits, store};
+use super::{POWER, SUBJECT, audits, loses_power_in_real_time, power_failures, store};
 use crate::support::invocation::{Ended, Place};
-
-const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
 
 /// The numbers of system calls.
 const IS_ARM64: bool = cfg!(target_arch = "aarch64");
@@ -35,7 +33,7 @@ pub(super) fn store_after(script: &str, head: &str, tail: &str) -> Place {
 
 /// Returns a store that saves its values as the parameter `save` says: see `saving.c`.
 fn saving_store() -> Place {
-    let place = store_after("export SAVE={save}", "nodes = 1", "");
+    let place = store_after("export SAVE={save}", "nodes = 1", &power_failures());
     let subject = place.read("store.toml");
     place.write(
         "store.toml",
@@ -89,11 +87,10 @@ fn syncfs_saves_only_its_file_system() {
 #[needs(cc, fuse, namespaces)]
 #[test]
 fn syncfs_saves_only_its_file_system_in_real_time() {
-    audits(
+    loses_power_in_real_time(
         &saving_store(),
-        "store.toml --real-time --faults disk:lose --seeds 0..2",
-        "1 --set save=syncfs-other => not linearizable
-         0 --set save=syncfs-own",
+        "--set save=syncfs-other",
+        "--set save=syncfs-own",
     );
 }
 
@@ -180,7 +177,7 @@ fn the_host_name_of_a_node_leads_to_its_address_in_real_time() {
 #[needs(cc, ptrace)]
 #[test]
 fn a_refused_call_of_the_supervisor_hides_no_write() {
-    let place = store("");
+    let place = store(&power_failures());
     place.write("refuse.c", include_str!("refuse.c"));
     compile(&place, &["-o", "refuse", "refuse.c"]);
     let without = |call: &str, how: &str| -> Ended {

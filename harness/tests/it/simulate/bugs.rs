@@ -1,17 +1,19 @@
 //! Every planted bug is found in each way in which it should be found: within its budget, and for a reason that the
-//! registry lists.
+//! registry lists. A push tries every fifth bug.
 
 use tribunal::mutation::{WAYS, hunt};
 use tribunal_protocols::bugs::FoundBy;
 use tribunal_protocols::registry::PROTOCOLS;
 
 use crate::support::on_two_threads;
+use crate::support::volume::stride;
 
 #[test]
 fn every_planted_bug_is_found() {
     let bugs: Vec<_> = PROTOCOLS
         .iter()
         .flat_map(|protocol| protocol.bugs.iter().map(move |bug| (protocol, bug)))
+        .step_by(stride())
         .collect();
     assert!(!bugs.is_empty());
     let missed: Vec<String> = on_two_threads(&bugs, |(protocol, bug)| {

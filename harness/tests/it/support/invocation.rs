@@ -22,6 +22,9 @@ pub(crate) static PATH: LazyLock<OsString> = LazyLock::new(|| {
     env::join_paths(folder.into_iter().chain(env::split_paths(&others))).unwrap()
 });
 
+/// How often a command in real time is tried before an unknown verdict counts.
+const REAL_TIME_ATTEMPTS: usize = 5;
+
 /// Sends a signal to a process that the test has started.
 pub(crate) fn send_signal(process: u32, signal: Signal) {
     let pid = Pid::from_raw(process.try_into().unwrap()).unwrap();
@@ -86,6 +89,14 @@ impl Place {
         output.into()
     }
 
+    /// Runs a command in real time until it has a verdict. A busy machine may rightly make a run unknown, but it must
+    /// never turn valid into invalid, or the reverse.
+    pub(crate) fn run_until_decided(&self, arguments: &str) -> Ended {
+        let mut earlier = (1..REAL_TIME_ATTEMPTS).map(|_| self.run(arguments));
+        let decided = earlier.find(|ended| ended.code != Some(2));
+        decided.unwrap_or_else(|| self.run(arguments))
+    }
+
     /// Runs several commands, one on each line: the expected exit code, the arguments, and after `=>` a part of the
     /// expected output.
     #[track_caller]
@@ -93,7 +104,11 @@ impl Place {
         for line in table.lines().map(str::trim) {
             let (command, says) = line.split_once(" => ").unwrap_or((line, ""));
             let (code, arguments) = command.split_once(' ').expect(line);
-            let ended = self.run(arguments);
+            let ended = if arguments.contains("--real-time") && code != "2" {
+                self.run_until_decided(arguments)
+            } else {
+                self.run(arguments)
+            };
             assert_eq!(ended.code, code.parse().ok(), "{line}: {ended:?}");
             ended.says(says);
         }

@@ -1,12 +1,17 @@
 //! The number of seeds and cases in tests that repeat the same assertions. The nightly script runs all of them.
 
 /// Each push runs one in this many.
-const PUSH_DIVISOR: u64 = 5;
+const PUSH_DIVISOR: usize = 5;
+
+/// Returns the distance between the cases that run: 1 if `FULL_VOLUME` is set.
+pub(crate) fn stride() -> usize {
+    match std::env::var_os("FULL_VOLUME") {
+        Some(_) => 1,
+        None => PUSH_DIVISOR,
+    }
+}
 
 /// Returns the full number if `FULL_VOLUME` is set, and a part of it otherwise.
 pub(crate) fn scaled(full: u64) -> u64 {
-    match std::env::var_os("FULL_VOLUME") {
-        Some(_) => full,
-        None => full.div_ceil(PUSH_DIVISOR),
-    }
+    full.div_ceil(stride() as u64)
 }

@@ -1,4 +1,4 @@
-//! Cuts a client's connection after each byte in either direction, from the login to the reply to `COMMIT`, and compares
+//! Cuts a client's connection after each byte (on a push, each fifth) in either direction, from the login to the reply to `COMMIT`, and compares
 //! the outcome that it reports with the data.
 
 use std::collections::BTreeSet;
@@ -14,6 +14,7 @@ use tribunal_test_needs::needs;
 use super::object_store::{Behaviour, ObjectStore};
 use super::servers::{Server, command, wait_until};
 use crate::support::invocation::Place;
+use crate::support::volume::stride;
 
 /// More than any exchange has. Keys begin here, so that all have the same length.
 const BYTES_MAX: usize = 4_000;
@@ -115,11 +116,16 @@ fn cut_everywhere(url: &str, port: u16, sql: &str, workload: &str) {
     let mut writer = Client::start(&proxied, sql, workload, "Operations");
 
     let mut seen = BTreeSet::new();
-    for bytes in 0..BYTES_MAX {
+    for bytes in (0..BYTES_MAX).step_by(stride()) {
         let [write, read, before, after] = operations(workload, BYTES_MAX + bytes);
         let outcome = thread::scope(|scope| {
             scope.spawn(|| forward(&listener, port, bytes));
-            writer.perform(&write)
+            let outcome = writer.perform(&write);
+            // The cut may lie beyond the exchange. Then only the end of the client closes the connection.
+            if outcome["type"] == "ok" {
+                writer.0.stdin = None;
+            }
+            outcome
         });
 
         let data = &reader.perform(&read)["value"];

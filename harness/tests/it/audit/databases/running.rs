@@ -12,7 +12,7 @@ use super::servers::{PASSWORD, Server, audit, command, free_port, wait_until};
 use crate::support::invocation::{Ended, Place, send_signal};
 
 const SHORT: &str = "--ops 150 --rate 100000 --clients 4";
-const UNTIL_INVALID: &str = "--ops 1000 --rate 100000 --runs 20 --expect invalid";
+const UNTIL_INVALID: &str = "--ops 400 --rate 100000 --runs 100 --expect invalid";
 const WORKLOADS: &str =
     "txn-list-append,txn-rw-register,txn-phantoms,long-fork,append,kv,register,set,bank,queue";
 
@@ -311,7 +311,7 @@ fn phantoms_are_found_below_serializable() {
         audit(
             &Place::new(),
             &format!(
-                "{} -w txn-phantoms --isolation {levels} --ops 300 --rate 100000 --runs 20 --expect invalid",
+                "{} -w txn-phantoms --isolation {levels} --ops 300 --rate 100000 --runs 100 --expect invalid",
                 server.url("admin")
             ),
         )

@@ -5,12 +5,14 @@ use tribunal_test_needs::needs;
 use super::object_store::{Behaviour, ObjectStore};
 use super::servers::{audit, command, free_port};
 use crate::support::invocation::{Ended, Place};
+use crate::support::on_two_threads;
 
 const LOAD: &str = "--keys 1 --ops 200 --rate 100000";
 
 #[test]
 fn a_correct_store_passes_and_keeps_only_its_own_objects() {
-    for behaviour in [Behaviour::Correct, Behaviour::FailsAfterWrites] {
+    let cases = [Behaviour::Correct, Behaviour::FailsAfterWrites];
+    on_two_threads(&cases, |behaviour| {
         let store = ObjectStore::start(behaviour);
         store
             .objects
@@ -27,7 +29,7 @@ fn a_correct_store_passes_and_keeps_only_its_own_objects() {
         )
         .with(0);
         assert!(store.objects.lock().unwrap().values().eq(["mine"]));
-    }
+    });
 }
 
 #[needs(shell)]
@@ -44,7 +46,11 @@ fn a_subject_can_define_its_own_workload() {
     );
     let place = Place::with("s.toml", &subject);
 
-    audit(&place, "s.toml --real-time --faults none --time-limit 1").with(0);
+    audit(
+        &place,
+        "s.toml --real-time --faults none --ops 50 --time-limit 10m",
+    )
+    .with(0);
     assert!(
         store
             .objects
@@ -56,7 +62,7 @@ fn a_subject_can_define_its_own_workload() {
 
 #[test]
 fn wrong_conditions_and_listings_are_found() {
-    for (behaviour, workload) in [
+    let cases = [
         (Behaviour::IgnoresIfMatch, "kv"),
         (Behaviour::RefusesRightTag, "kv"),
         (Behaviour::CutsLargeObjects, "kv"),
@@ -64,7 +70,8 @@ fn wrong_conditions_and_listings_are_found() {
         (Behaviour::IgnoresConditionsOfMultipart, "kv"),
         (Behaviour::IgnoresConditionsOfMultipart, "unique-ids"),
         (Behaviour::SkipsKeyBetweenPages, "set"),
-    ] {
+    ];
+    on_two_threads(&cases, |(behaviour, workload)| {
         let store = ObjectStore::start(behaviour);
         let arguments = format!(
             "{} -w {workload} {LOAD} --runs 10 --expect invalid",
@@ -72,7 +79,7 @@ fn wrong_conditions_and_listings_are_found() {
         );
         audit(&Place::new(), &arguments).with(0);
         assert!(store.objects.lock().unwrap().is_empty());
-    }
+    });
 }
 
 #[test]
@@ -97,7 +104,7 @@ fn deleted_and_empty_objects_are_named() {
 
 #[test]
 fn a_kind_of_request_that_always_fails_prevents_a_pass() {
-    for (behaviour, code, message) in [
+    let cases = [
         (
             Behaviour::RefusesLargeObjects,
             2,
@@ -118,11 +125,12 @@ fn a_kind_of_request_that_always_fails_prevents_a_pass() {
             0,
             "the server refuses multipart uploads",
         ),
-    ] {
+    ];
+    on_two_threads(&cases, |(behaviour, code, message)| {
         let store = ObjectStore::start(behaviour);
         let arguments = format!("{} -w kv --ops 400 --rate 100000", store.url("app:secret"));
         audit(&Place::new(), &arguments).with(code).says(message);
-    }
+    });
 }
 
 #[test]

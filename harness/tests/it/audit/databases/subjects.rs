@@ -62,6 +62,7 @@ fn mistakes_are_refused_before_anything_connects() {
 
 #[needs(postgres, ptrace)]
 #[test]
+#[ignore = "starts PostgreSQL three times in virtual time; ci/nightly.sh runs it"]
 fn a_standby_that_is_cut_off_from_the_leader_serves_stale_reads() {
     let example = include_str!("../../../../examples/no-client/postgres.toml");
     let schedule = "[[schedule]]\nfault = 'partition'\nof = 'leader'\nat = '200ms'\nfor = '1s'";

@@ -81,7 +81,14 @@ fn open_bounds_reach_a_second_leader() {
     explore(&place, &flags, "elected broken prints")
         .with(1)
         .says("stale read");
-    explore(&place, &flags, "elected prints")
+}
+
+#[needs(python3, ptrace)]
+#[test]
+#[ignore = "exhausts the search that the previous test begins; ci/nightly.sh runs it"]
+fn a_pass_with_open_bounds_names_its_second_leader() {
+    let flags = format!("{REGISTER} --grain exchanges --max-states 250");
+    explore(&place(), &flags, "elected prints")
         .with(0)
         .says("2 leaders, a completed write, and a read after it");
 }
