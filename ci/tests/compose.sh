@@ -29,7 +29,7 @@ fail() {
 }
 
 flags=(--virtual-time --time-limit 5 --jobs 1)
-run audit compose.yaml "${flags[@]}" --set BUG=1 --budget 2m --shrink-budget 20s --expect invalid || fail "the bug was not found"
+run audit compose.yaml "${flags[@]}" --set BUG=1 --runs 200 --shrink-runs 10 --expect invalid || fail "the bug was not found"
 verdict=target/tribunal/latest/verdict.json
 holds '.findings[0].violated == "assertion: each place is free or has a job"' $verdict || fail "another failure was found"
 seed=$(python3 -c 'import json, sys; print(json.load(sys.stdin)["findings"][0]["seed"])' <$verdict) # jq would round it
