@@ -186,7 +186,7 @@ fn the_architecture_matches_the_folders() {
 #[test]
 fn the_first_command_of_the_readme_has_one_program_to_run() {
     let readme = fs::read_to_string(root().join("README.md")).unwrap();
-    assert!(readme.contains("\ncargo run --profile test -- "));
+    assert!(readme.contains("\ncargo run -- "));
 
     let output = Command::new(env!("CARGO"))
         .args([
