@@ -132,7 +132,7 @@ run_step() {
         tribunal spread --quiet --nodes 8,16,64 --trials 100
         ;;
     states) ci/tests/exploration.sh "$TRIBUNAL" ${QUICK:+short} ;;
-    workers) ci/tests/workers.py "$TRIBUNAL" ;;
+    workers) ci/tests/workers.py "$TRIBUNAL" ${QUICK:+short} ;;
     searches) tribunal explore "$(size all gossip)" --all-searches --time 30m ;;
     long-searches) ci/tests/long-searches.sh "$TRIBUNAL" ;;
     reductions) ci/tests/reductions.sh "$TRIBUNAL" "$(size 1 20)" ;;
@@ -238,7 +238,7 @@ supervise() {
     timeout --kill-after 1m "$2m" ci/nightly.sh --step "$1" </dev/null >"$logs/$1.log" 2>&1 &
     local pid=$!
     # timeout has its own process group, which Ctrl-C does not reach.
-    trap 'kill $pid; exit 130' INT TERM
+    trap 'is_interrupted=1; kill $pid 2>/dev/null || true' INT TERM
     tail --lines +1 --follow --sleep-interval 0.2 --pid $pid "$logs/$1.log" &
     wait $!
     wait $pid
@@ -246,9 +246,14 @@ supervise() {
 
 # Runs the steps on standard input, and prints their results.
 run_all() {
-    local step minutes code result elapsed user system rows=() failures=0 TIMEFORMAT='%0R %0U %0S'
+    local step minutes code result elapsed user system rows=() failures=0 is_interrupted='' TIMEFORMAT='%0R %0U %0S'
     mkdir -p "$logs"
     while read -r step _ minutes _; do
+        if [ -n "$is_interrupted" ]; then
+            rows+=("$step" 'not run' - -)
+            continue
+        fi
+
         printf '\n== %s\n' "$step"
         : >"$logs/$step.log"
         code=0
@@ -260,6 +265,7 @@ run_all() {
         124) result='TIMED OUT' ;;
         *) result="FAILED ($code)" ;;
         esac
+        [ -z "$is_interrupted" ] || result=interrupted
         [[ $result = passed || ($result = unavailable && -z ${CI:-}) ]] || failures=$((failures + 1))
         read -r elapsed user system < <(tail -n 1 "$logs/$step.time")
         rows+=("$step" "$result" "$elapsed" $((user + system)))
@@ -267,6 +273,7 @@ run_all() {
 
     printf '\n== results at %s size, with SEED=%s\n' "$(size full quick)" "$SEED"
     printf '%-16s %-13s %8s %12s\n' step result seconds CPU-seconds "${rows[@]}"
+    [ -z "$is_interrupted" ] || exit 130
     [ $failures = 0 ]
 }
 

@@ -5,6 +5,7 @@
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 #        ci/servers.sh TRIBUNAL findings         eight systems of docs/findings.md, which you install in those versions
 #        ci/servers.sh TRIBUNAL membership       the same for its audits with membership changes
+# If QUICK is set, the script ends before its second audit.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . ci/lib.sh
@@ -19,8 +20,21 @@ failed=()
 # The shim of a version manager would start dozens of processes for each client.
 PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 
+conclude() {
+    if [ ${#failed[@]} -gt 0 ]; then
+        printf 'not as expected: %s\n' "${failed[@]}"
+        exit 1
+    fi
+    echo "$number audits ended as expected, in $SECONDS s"
+}
+
 # audit EXPECTED SUBJECT ARGUMENTS…
 audit() {
+    if [[ -n ${QUICK:-} && $number -gt 0 ]]; then
+        conclude
+        exit
+    fi
+
     local expected=$1 began=$SECONDS
     shift
     number=$((number + 1))
@@ -62,7 +76,7 @@ planted() {
 still_fails() {
     local file
     for file; do
-        exits '0|1|2' "$tribunal" replay "$file" --out "$out" >"$out/answer"
+        TRIBUNAL_SHRINK=off exits '0|1|2' "$tribunal" replay "$file" --out "$out" >"$out/answer"
         grep 'still fails' "$out/answer" || failed+=("$file")
     done
 }
@@ -222,9 +236,4 @@ zookeeper() {
 for server in "${servers[@]}"; do
     "$server"
 done
-
-if [ ${#failed[@]} -gt 0 ]; then
-    printf 'not as expected: %s\n' "${failed[@]}"
-    exit 1
-fi
-echo "$number audits ended as expected, in $SECONDS s"
+conclude

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs searches on 1, 2, 4 and 8 worker processes on loopback.
 
-usage: ci/tests/workers.py TRIBUNAL                    the counts must agree, also after kill -9 and a resume
+usage: ci/tests/workers.py TRIBUNAL [short]            the counts must agree, also after kill -9 and a resume
        ci/tests/workers.py TRIBUNAL --bench SEARCH...  time, shares and traffic of a search, such as raft --search votes
 """
 
@@ -66,10 +66,10 @@ def killed_and_resumed(count: int, words: list[str]) -> list[Result]:
     return resumed
 
 
-def compare(words: list[str]) -> None:
+def compare(words: list[str], counts: list[int]) -> None:
     (alone,) = results([explore(words)], 0)
     first = None
-    for count in WORKER_COUNTS:
+    for count in counts:
         found = results(start(count, words), 0) + killed_and_resumed(count, words)
         first = first or found[0]["exploration"]
         assert all(states(result) == states(alone) and result["exploration"] == first for result in found), found
@@ -97,6 +97,8 @@ with tempfile.TemporaryDirectory() as scratch:
     os.chdir(scratch)
     if sys.argv[2:3] == ["--bench"]:
         bench(sys.argv[3:])
+    elif sys.argv[2:] == ["short"]:
+        compare(SEARCHES[1].split(), [2])
     else:
         for search in SEARCHES:
-            compare(search.split())
+            compare(search.split(), WORKER_COUNTS)

@@ -175,6 +175,8 @@ fn large_values_find_a_bug_that_needs_them() {
 fn large_values_go_only_to_a_server_that_takes_them() {
     let flags = "--faults none --time-limit 1 --runs 6 --without depth -v";
     audit(&store(""), "none", flags).says("values up to");
+    // With this key, a pass needs a large value that was written and read back.
+    audit(&store("faults.value_bytes_max = 600"), "none", flags).with(0);
     audit(&store(""), "numbers-only", flags)
         .with(0)
         .says("no large values");
