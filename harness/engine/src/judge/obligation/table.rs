@@ -190,7 +190,7 @@ table! {
         FaultsUnavailable { faults: String, why: String, is_requested: bool } => EveryRun, is_requested.then_some(Faults),
             "{faults} were skipped: {why}";
         ScheduleIncomplete { injected: usize, planned: usize } => EveryRun, Some(Faults),
-            "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not overlap", counted(*planned as u64, "scheduled fault");
+            "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not overlap, and that the cluster has enough nodes for each", counted(*planned as u64, "scheduled fault");
         PartitionOfAll => EveryRun, Some(Faults),
             "a scheduled partition cuts no link, because `of` names every node: name only one side";
         SectorRepaired => EveryRun, None,
