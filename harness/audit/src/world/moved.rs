@@ -36,6 +36,7 @@ impl Moved {
 
         let mut best = Self::default();
         let mut places = Vec::from_iter(candidates.iter().flat_map(|it| it.ancestors()));
+        places.retain(|place| !contains(place, directory));
         if let Some(copy) = copied_checkout(directory, files, candidates) {
             best.0.push((directory.to_owned(), copy.to_owned()));
             places = vec![copy];
@@ -144,7 +145,13 @@ fn copied_checkout<'a>(
     let mut places = candidates.first()?.ancestors();
     let place = places
         .find(|place| candidates.iter().all(|it| it.starts_with(place)) && has_files(place))?;
-    (place != directory && directory.is_absolute()).then_some(place)
+    (!contains(place, directory) && directory.is_absolute()).then_some(place)
+}
+
+/// Returns whether the recorded `directory` still exists in this place. Then it has not moved there, even if the place has
+/// the same files, as a checkout has those of a work tree inside it.
+fn contains(place: &Path, directory: &Path) -> bool {
+    directory.starts_with(place) && directory.exists()
 }
 
 /// Returns the folder that moves together with one of the `PATH`: `/app/venv` for `/app/venv/bin`.
@@ -187,6 +194,23 @@ mod tests {
 
         assert_eq!(find(&copy), [(original.clone(), copy.clone())]);
         assert_eq!(find(&original), []);
+    }
+
+    #[test]
+    fn a_copy_in_the_folder_above_hides_no_change() {
+        let outer = tempfile::tempdir().unwrap();
+        let project = outer.path().join("project");
+        let server = project.join("server");
+        fs::create_dir(&project).unwrap();
+        fs::write(&server, "1").unwrap();
+        fs::copy(&server, outer.path().join("server")).unwrap();
+        let files = inputs::digests(&[server.clone()].into());
+        let find = || Moved::find(&project, &files, &[project.clone(), project.join("runs/0")]).0;
+
+        fs::write(&server, "fixed").unwrap();
+        assert_eq!(find(), []);
+        fs::remove_file(&server).unwrap();
+        assert_eq!(find(), []);
     }
 
     #[test]
