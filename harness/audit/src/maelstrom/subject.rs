@@ -105,6 +105,11 @@ impl Subject for Plan {
         (node, logs)
     }
 
+    fn remove_files(&self, seed: u64) {
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(self.setup(seed).folder);
+    }
+
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let level = self.world.config.level();
         let check = HistoryCheck {

@@ -422,6 +422,11 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         self.plan.check_again(run, checker, history, stop)
     }
 
+    fn remove_files(&self, seed: u64) {
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(self.folder.join(seed.to_string()));
+    }
+
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let folder = self.shown_folder(run.seed);
         Artifacts {

@@ -495,6 +495,12 @@ fn collect(
         }
     }
 
+    // A guide may choose a seed twice, and the files of a failure must stay.
+    let has_failed = |run| totals.failures.values().any(|runs| runs.contains(run));
+    for Ended { run, .. } in order.waiting.values().filter(|it| !has_failed(&it.run)) {
+        shared.subjects[run.plan].remove_files(run.seed);
+    }
+
     if shared.interrupted.load(Ordering::Relaxed) {
         finish = Finish::Interrupted;
     }

@@ -57,6 +57,9 @@ pub trait Subject: Send + Sync {
     /// Runs a seed for a sweep. This has no default, so that each kind of subject must account for its evidence.
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed;
 
+    /// Removes the files of a run that does not count, because it began after the one that ended the sweep.
+    fn remove_files(&self, _seed: u64) {}
+
     /// Returns what earlier searches have learned.
     fn corpus(&self) -> Corpus {
         Corpus::default()

@@ -54,6 +54,18 @@ fn a_simulation_gives_the_same_json() {
 }
 
 #[test]
+fn only_the_runs_that_count_are_exported() {
+    let place = Place::new();
+    let flags = "--seeds 0..40 --expect invalid --shrink off -j 8 --export-events events";
+    place
+        .run(&format!("simulate raft --bugs local-read {flags}"))
+        .with(0);
+
+    let exported = place.path().join("events").read_dir().unwrap().count();
+    assert_eq!(place.json("run.json")["runs"], exported);
+}
+
+#[test]
 fn an_audit_of_a_maelstrom_program_gives_the_same_json() {
     let audit = format!(
         "audit maelstrom -w lin-kv --nodes 2 --ops 30 --faults none --seeds 0..4 -- {}",
@@ -72,4 +84,5 @@ fn an_audit_of_a_server_gives_the_same_json() {
 
     assert!(failing("") > 1);
     assert_eq!(failing("--expect invalid"), 1);
+    assert!(!place.latest().join("nodes/1").exists());
 }

@@ -304,6 +304,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         self.subject.check_again(run, checker, history, stop)
     }
 
+    fn remove_files(&self, seed: u64) {
+        self.subject.remove_files(seed);
+    }
+
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         self.subject.artifacts(run)
     }

@@ -1,7 +1,7 @@
 //! `simulate --export-events`: writes the protocol events of each run to a folder, with one file for each node.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
@@ -68,6 +68,13 @@ impl<'a> Exporting<'a> {
         })
     }
 
+    fn folder_of(&self, seed: u64) -> PathBuf {
+        self.folder.join(match self.index {
+            0 => format!("seed-{seed}"),
+            index => format!("seed-{seed}-{}-{index}", self.plan.workload.name),
+        })
+    }
+
     fn write(&self, seed: u64, export: &Export) -> io::Result<()> {
         let mut files: BTreeMap<_, String> = BTreeMap::new();
         for (origin, event) in &export.events {
@@ -76,10 +83,7 @@ impl<'a> Exporting<'a> {
             file.push('\n');
         }
 
-        let run = self.folder.join(match self.index {
-            0 => format!("seed-{seed}"),
-            index => format!("seed-{seed}-{}-{index}", self.plan.workload.name),
-        });
+        let run = self.folder_of(seed);
         fs::create_dir_all(&run)?;
         files
             .iter()
@@ -113,6 +117,11 @@ impl Subject for Exporting<'_> {
             self.error.get_or_init(|| error);
         }
         observed
+    }
+
+    fn remove_files(&self, seed: u64) {
+        // The run may have panicked before it wrote anything.
+        let _ = fs::remove_dir_all(self.folder_of(seed));
     }
 
     fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {
