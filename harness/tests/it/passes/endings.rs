@@ -6,6 +6,7 @@ use tribunal_test_needs::needs;
 
 use super::audits;
 use crate::support::invocation::{Ended, Place};
+use crate::support::schedule;
 
 const AUDIT: &str = "node.toml --virtual-time --rate 10";
 
@@ -99,9 +100,12 @@ fn a_stop_that_ends_in_a_kill_is_not_graceful() {
 #[needs(ptrace)]
 #[test]
 fn a_full_disk_excuses_only_a_deliberate_exit() {
+    let place = place();
+    let full_disk = schedule("full-disk", "", &[1100], 500);
+    place.write("node.toml", place.read("node.toml") + &full_disk);
     audits(
-        &place(),
-        &format!("{AUDIT} --faults full-disk"),
+        &place,
+        AUDIT,
         "0 --set 'running=until_full; kill -ABRT $$'
          0 --set 'running=until_full; panic'
          1 --set 'running=until_full; segv' => n1 crashed after a disk fault
