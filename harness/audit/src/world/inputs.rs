@@ -25,7 +25,7 @@ const CRC_TAG: u32 = u32::from_be_bytes(*b"crc1");
 
 const BUFFER_BYTES: usize = 1 << 16;
 
-/// How a file's content is digested.
+/// The algorithm that digests a file's content.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Method {
     /// Every audit digests Tribunal's own executable, and processors compute this one many times faster.

@@ -160,7 +160,7 @@ struct SweepState<'a> {
 /// How often the caller's thread looks at the clock, at least.
 const TICK: Duration = Duration::from_millis(50);
 
-/// How many runs each worker may be ahead of the count. This bounds the histories that wait in memory for a slow run.
+/// The limit on uncounted runs for each worker. This bounds the histories that wait in memory for a slow run.
 const LEAD_PER_JOB: usize = 64;
 
 /// The stack of a worker. It is large because checkers may recurse deeply.

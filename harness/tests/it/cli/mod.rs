@@ -1,4 +1,4 @@
-//! What all commands share, and the small ones: `doctor`, `init`, `list` and `manual`.
+//! Tests of the common flags, and of the small commands `doctor`, `init`, `list` and `manual`.
 
 mod debug_log;
 mod doctor;

@@ -1,4 +1,4 @@
-//! What commands print and write, and `tribunal serve`.
+//! Tests of reports in each medium, and of `tribunal serve`.
 
 mod junit;
 mod page;

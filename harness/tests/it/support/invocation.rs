@@ -22,7 +22,7 @@ pub(crate) static PATH: LazyLock<OsString> = LazyLock::new(|| {
     env::join_paths(folder.into_iter().chain(env::split_paths(&others))).unwrap()
 });
 
-/// How often a command in real time is tried before an unknown verdict counts.
+/// The number of attempts at a command in real time, after which an unknown verdict counts.
 const REAL_TIME_ATTEMPTS: usize = 5;
 
 /// Sends a signal to a process that the test has started.

@@ -12,7 +12,7 @@ use super::targets::PRIMARIES;
 use super::{Fault, LeftOut, Members, NemesisContext, Pace, Plan, RoundContext, Variant};
 use crate::util::log::NEMESIS;
 
-/// How often a scheduled round is drawn again if it hits no node. Some never do, such as `kill:minority` on one node.
+/// The limit on new draws of a scheduled round that hits no node. Some never hit one, such as `kill:minority` on one node.
 const REDRAWS_MAX: u64 = 16;
 
 /// The next action of a nemesis.
