@@ -10,32 +10,13 @@ use std::path::Path;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use rustix::io::Errno;
-
-/// The maximum number of characters that are shown of a line.
-const LETTERS_MAX: usize = 400;
+pub(crate) use tribunal_engine::util::text::shown;
 
 /// The number of lines in the tail of a log.
 const LOG_LINES: usize = 8;
 
 /// The number of bytes at the end of a log in which these lines are searched.
 const LOG_BYTES: usize = 4_000;
-
-/// Returns a single line in readable form.
-pub(crate) fn shown(line: &str) -> String {
-    let line = line.trim_end();
-    let visible = |letter: char| {
-        if letter.is_control() {
-            letter.escape_default().to_string()
-        } else {
-            letter.to_string()
-        }
-    };
-    let text: String = line.chars().take(LETTERS_MAX).map(visible).collect();
-    match line.chars().nth(LETTERS_MAX) {
-        Some(_) => format!("{text}… ({} bytes)", line.len()),
-        None => text,
-    }
-}
 
 /// Removes ANSI colour codes, and those that erase the rest of the line.
 pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {

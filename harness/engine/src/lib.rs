@@ -13,6 +13,7 @@ pub mod driver;
 pub mod investigate;
 pub mod judge;
 pub mod plan;
+pub mod recovery;
 pub mod run;
 pub mod search;
 pub mod subject;

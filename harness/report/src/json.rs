@@ -84,6 +84,9 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
     if let Some(coverage) = &evidence.events {
         json["protocol_events"] = json!(coverage);
     }
+    if !evidence.fresh_copies.is_empty() {
+        json["fresh_copies"] = json!(evidence.fresh_copies);
+    }
     if !evidence.client_errors.is_empty() {
         json["client_errors"] = json!(evidence.client_errors);
     }

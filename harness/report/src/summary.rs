@@ -138,7 +138,20 @@ impl<'a> Report<'a> {
         report.add_coverage(conclusion, what);
         if !failures.is_empty() {
             report.statistics.extend(report.facts.drain(shown..));
-        } else if conclusion.answer() == Answer::Valid {
+        }
+        for copy in &conclusion.totals.evidence.fresh_copies {
+            let is_shown = failures.is_empty() || copy.has_failed_outage;
+            let facts = if is_shown {
+                &mut report.facts
+            } else {
+                &mut report.statistics
+            };
+            facts.push(Fact::new(
+                "recovery",
+                format!("in a fresh copy, {}", copy.text),
+            ));
+        }
+        if failures.is_empty() && conclusion.answer() == Answer::Valid {
             // What was tested comes before what was not.
             report.facts.sort_by_key(|fact| fact.label == "untested");
         }

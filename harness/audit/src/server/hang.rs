@@ -1,4 +1,4 @@
-//! The verdicts on the parts that have not [recovered](super::recovery), with their last lines and waiting threads.
+//! The verdicts on the parts that have not [recovered](tribunal_engine::recovery), with their last lines and waiting threads.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,8 +7,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::judge::{LIVENESS, with_signature};
+use tribunal_engine::recovery::worn::{self, Answer};
+use tribunal_engine::recovery::{Blame, Part, Stall, Work};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{NodeId, NodeSet};
@@ -18,7 +21,6 @@ use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 use super::logs::errors::is_complaint;
 use super::logs::lines::Line;
 use super::logs::reports::template;
-use super::recovery::{Blame, Part, Stall, Work};
 use crate::config::settings::Settings;
 use crate::ending::invalid;
 use crate::output::{shown, without_colours};
@@ -126,7 +128,8 @@ fn headline(stall: &Stall, settings: &Settings, had_no_faults: bool) -> String {
     let who = if nodes.is_empty() || matches!(part, Part::MemberChange | Part::Lock { .. }) {
         "the cluster".to_owned()
     } else {
-        Vec::from_iter(nodes.iter().map(|node| settings.label(node))).join(" and ")
+        let names = Vec::from_iter(nodes.iter().map(|node| settings.label(node))).join(" and ");
+        names.replacen(" and ", ", ", nodes.len().saturating_sub(2))
     };
     let failure = match (part, detail) {
         (Part::FinalReads, None) => "answered nothing".to_owned(),
@@ -162,7 +165,7 @@ fn advice(part: &Part, has_own_workload: bool) -> &'static str {
             "if a lease lasts longer, raise faults.recovery_ms; the holders need work until the end of a run"
         }
         Part::Quorum(_) => {
-            "the audit caused this outage to test the other replicas, because the subject or the run shows that a majority is enough"
+            "the audit caused this outage to test the other replicas, because a fresh copy survives it, or `tolerates` or `down_max` says that it must"
         }
         Part::MemberChange | Part::MemberList => {
             "see membership.log, and raise faults.recovery_ms if changes take longer"
@@ -207,6 +210,18 @@ fn repeated_lines(
 }
 
 impl Stalls {
+    /// Applies the answers of the worn copy, and moves the gaps of the test to the evidence.
+    pub(super) fn resolve(&mut self, answers: Option<Vec<Answer>>, evidence: &mut Evidence) {
+        worn::resolve(&mut self.stalls, answers, !self.had_no_faults);
+        self.stalls.retain(|it| match &it.work.blame {
+            Blame::Gap(omission) => {
+                evidence.omit(omission.clone());
+                false
+            }
+            _ => true,
+        });
+    }
+
     /// Returns whether the final reads are missing, or came too early to show a loss.
     pub(super) fn lack_final_reads(&self) -> bool {
         let is_missing = |part: &Part| {

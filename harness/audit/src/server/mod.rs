@@ -10,7 +10,7 @@
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `crash_copies` | keeps the files of crashed nodes, for dumps from the middle of a run |
 //! | `keyed` | checks at-least-once, at-most-once and mutual exclusion in the nodes' output |
-//! | `recovery`, `hang` | decide whether each part works again after the faults, and report those that do not |
+//! | `hang` | reports the parts that do not work again after the faults |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `violations`, `crash` | the record of everything that went wrong in a run |
 //! | `exit_rules` | judges how a process has ended |
@@ -40,7 +40,7 @@ mod keyed;
 mod logs;
 mod plan;
 mod plugins;
-mod recovery;
+mod real_time;
 pub mod self_test;
 mod subject;
 mod violations;
@@ -51,6 +51,7 @@ pub use self::ablation::EvidenceSource;
 pub use self::client::{CLIENT, run_client};
 pub use self::earlier_faults::EarlierFaults;
 pub use self::plan::{Plan, SearchOptions, Technique};
+pub use self::real_time::InRealTime;
 pub use crate::config::built_in;
 pub use crate::config::claims::{claimed, needs_disks, parse_faults};
 pub use crate::config::database::running::{REPLICA_PASSWORD, URL_PASSWORD, write_subject};

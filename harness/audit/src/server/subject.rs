@@ -46,6 +46,25 @@ impl Plan {
         }
     }
 
+    /// Makes and judges a run, whose cluster may have been `started` already.
+    pub(super) fn observe_with(
+        &self,
+        seed: u64,
+        started: Option<Cluster>,
+        stop: &dyn Fn() -> bool,
+    ) -> Observed {
+        let interference = Interference::watch();
+        let ended = Cluster::run(self, seed, started, stop);
+        let was_stopped = stop();
+        let mut run = self.judge(seed, ended, &delayed(stop, CHECKING_GRACE));
+
+        // Its operations may be complete, but its waits for late effects were not.
+        if was_stopped && run.outcomes.verdict.answer() == Answer::Valid {
+            run.outcomes.verdict = cut_short(STOPPED.to_owned());
+        }
+        interference.apply(run)
+    }
+
     /// Returns the faults that nobody has asked for. Those that are unavailable are an omission instead.
     fn disabled_faults(&self) -> Option<DisabledFaults> {
         let possible = self.nemesis.possible(&self.capabilities());
@@ -116,7 +135,12 @@ impl Subject for Plan {
             has_faults: !matches!(self.nemesis, Selection::None),
             disabled_faults: self.disabled_faults(),
             exposed_nodes: Some(self.settings.exposed_nodes()),
-            omissions: [self.omissions.clone(), self.level_omissions()].concat(),
+            omissions: [
+                self.omissions.clone(),
+                self.level_omissions(),
+                Vec::from_iter(self.untested_promise()),
+            ]
+            .concat(),
             weaker_level: self.level.clone().filter(|_| self.allows_stale_reads()),
             could_report_events: self.could_report_events(),
             obligations: self.obligations(),
@@ -145,16 +169,7 @@ impl Subject for Plan {
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        let interference = Interference::watch();
-        let ended = self.make(seed, stop);
-        let was_stopped = stop();
-        let mut run = self.judge(seed, ended, &delayed(stop, CHECKING_GRACE));
-
-        // Its operations may be complete, but its waits for late effects were not.
-        if was_stopped && run.outcomes.verdict.answer() == Answer::Valid {
-            run.outcomes.verdict = cut_short(STOPPED.to_owned());
-        }
-        interference.apply(run)
+        self.observe_with(seed, None, stop)
     }
 
     fn command(&self, seed: u64) -> String {
@@ -222,7 +237,7 @@ impl JudgedApart for Plan {
     type Ended = Result<EndedRun, Box<Verdict>>;
 
     fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> Self::Ended {
-        Cluster::run(self, seed, stop)
+        Cluster::run(self, seed, None, stop)
     }
 
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed {
@@ -231,6 +246,10 @@ impl JudgedApart for Plan {
 
     fn judge_unfinished(&self, seed: u64, events: Vec<EventRecord>) -> Outcomes {
         unfinished::judge(self, seed, events)
+    }
+
+    fn has_copies(&self) -> bool {
+        self.trial.is_none() && (self.has_probes() || !self.settings.output.exclusive.is_empty())
     }
 
     fn value_limit(&self) -> ValueLimit {

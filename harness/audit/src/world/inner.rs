@@ -57,6 +57,11 @@ pub trait JudgedApart: Subject {
         Outcomes::new(seed, history_of(events), cut_short(STOPPED.to_owned()))
     }
 
+    /// Returns whether recovery is judged against [copies](super::copies).
+    fn has_copies(&self) -> bool {
+        false
+    }
+
     /// Returns the limit on the size of the values that warm runs write.
     fn value_limit(&self) -> ValueLimit {
         ValueLimit::Known(0)

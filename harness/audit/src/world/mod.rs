@@ -5,6 +5,7 @@
 //! judges that file outside the world. Such a run takes a few real seconds for 30 virtual ones. It can be repeated
 //! exactly: the world's [`Recipe`] is kept, and `tribunal replay` uses it.
 
+pub(crate) mod copies;
 mod cpu;
 mod environment;
 pub(crate) mod feedback;
@@ -27,7 +28,7 @@ mod value_probe;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -49,6 +50,7 @@ use tribunal_histories::{History, NodeId};
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
+use copies::FreshCopy;
 pub use cpu::cpu_times;
 pub use environment::Environment;
 pub(crate) use inner::is_warm;
@@ -56,7 +58,7 @@ pub use inner::{INNER_RUN, InnerRun, JudgedApart};
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
 pub use processes::can_run_worlds;
-use processes::run_and_judge;
+use processes::{examine_fresh_copy, run_and_judge};
 use recipe::Recipe;
 pub(crate) use recipe::environment;
 pub use recipe::{RecordedAudit, probe_here, recorded_audit, recorded_world};
@@ -99,6 +101,7 @@ pub struct InVirtualTime<E> {
     corpus: Option<Arc<Corpus>>,
     /// The number of scripts that may run at a time.
     jobs: usize,
+    fresh_copy: Arc<Mutex<FreshCopy>>,
     value_limit: ValueLimit,
     /// The result of its probe.
     value_bytes_max: Arc<OnceLock<u64>>,
@@ -129,6 +132,11 @@ pub fn in_virtual_time<E: JudgedApart>(
 ) -> Vec<InVirtualTime<E>> {
     let workloads = Vec::from_iter(plans.iter().map(|it| it.describe().workload().name));
     let in_world = |(index, plan): (usize, E)| InVirtualTime {
+        fresh_copy: Arc::new(Mutex::new(if plan.has_copies() {
+            FreshCopy::Pending
+        } else {
+            FreshCopy::Absent
+        })),
         value_limit: plan.value_limit(),
         value_bytes_max: Arc::default(),
         audit: audit.clone(),
@@ -268,6 +276,25 @@ impl<E: Subject> InVirtualTime<E> {
         })
     }
 
+    fn lock_fresh_copy(&self) -> MutexGuard<'_, FreshCopy> {
+        self.fresh_copy
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns what a fresh copy has shown. The first run that asks examines it, and the others wait for that.
+    fn fresh_copy(&self, recipe: &Recipe, stop: &dyn Fn() -> bool) -> Result<FreshCopy, String> {
+        let mut copy = self.lock_fresh_copy();
+        if matches!(*copy, FreshCopy::Pending) {
+            *copy = examine_fresh_copy(
+                recipe,
+                &self.folder.join(format!("fresh-{}", self.index)),
+                stop,
+            )?;
+        }
+        Ok(copy.clone())
+    }
+
     /// Runs a seed in its own folder.
     fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
         let judged = self.run_and_judge(seed, extras, &self.folder, stop);
@@ -319,6 +346,7 @@ impl<E: Subject> InVirtualTime<E> {
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
         recipe.is_trial = extras.is_trial;
         recipe.patience = extras.patience.or(Some(trial::PATIENCE));
+        recipe.fresh_copy = self.fresh_copy(&recipe, stop)?;
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
         // root of its seed, and its folder is renamed afterwards.

@@ -7,11 +7,14 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use tribunal_checkers::Answer;
+use tribunal_engine::recovery::{fresh, worn};
 use tribunal_engine::util::deadline::delayed;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
+use super::copies::{self, Experiment, FreshCopy};
 use super::cpu::ProcessTime;
 use super::outcomes::{self, JudgedRun};
 use super::recipe::Recipe;
@@ -41,6 +44,10 @@ pub(super) fn run_and_judge(
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<JudgedRun, String> {
+    if matches!(recipe.fresh_copy, FreshCopy::Pending) {
+        recipe.fresh_copy = examine_fresh_copy(recipe, folder, stop)?;
+    }
+
     let interference = Interference::watch();
     let outcome = run_world(recipe, folder, stop);
     interference.check()?;
@@ -72,6 +79,12 @@ pub(super) fn run_and_judge(
         return judge_unfinished(recipe, folder, why.trim_end().to_owned(), stop_judge);
     }
 
+    if let Some(wear) = copies::take(&folder.join(copies::WEAR)) {
+        let answers: Option<Vec<worn::Answer>> =
+            run_copy(recipe, Experiment::Worn(wear), folder, stop_judge)?;
+        copies::write(&folder.join(copies::WORN), &answers);
+    }
+
     let ended = judge(recipe, folder, stop_judge);
     interference.check().and(ended)?;
 
@@ -85,6 +98,46 @@ pub(super) fn run_and_judge(
         let _ = fs::remove_file(folder.join(LOG));
     }
     Ok(judged)
+}
+
+/// Examines as many fresh copies of a run's system as its baseline needs.
+pub(super) fn examine_fresh_copy(
+    recipe: &Recipe,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<FreshCopy, String> {
+    let mut error = None;
+    let baseline = fresh::baseline(|earlier| {
+        let result = run_copy(recipe, Experiment::Fresh(earlier.cloned()), folder, stop);
+        result.map_err(|why| error = Some(why)).ok().flatten()
+    });
+    error.map_or(Ok(FreshCopy::Examined(baseline)), Err)
+}
+
+/// Makes an experiment beside the folder of a run. An error is due to this machine, or to `stop`.
+fn run_copy<T: DeserializeOwned>(
+    recipe: &Recipe,
+    experiment: Experiment,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<T>, String> {
+    let Some(recipe) = recipe.copy(experiment) else {
+        return Ok(None);
+    };
+    let parent = folder.with_extension("copy");
+    let folder = parent.join(recipe.seed.to_string());
+
+    let interference = Interference::watch();
+    let outcome = run_world(&recipe, &folder, stop);
+    let result = copies::take(&folder.join(copies::RESULT));
+    // A folder that remains does no harm.
+    let _ = fs::remove_dir_all(parent);
+
+    interference.check()?;
+    if outcome?.ending == KILLED {
+        return Err(killed_from_outside());
+    }
+    Ok(result)
 }
 
 /// Has the history so far judged, after a world has ended early. `why` is the verdict unless there is a violation.
@@ -119,6 +172,7 @@ pub(super) fn run_world(
     let ran = match (&recipe.script, recipe.branches.last()) {
         // A replay shows that the run does not depend on a snapshot.
         _ if recipe.is_replay || recipe.is_trial => world.run_until(stop),
+        _ if recipe.experiment.is_some() => snapshots::run(&world, Duration::ZERO, stop),
         (Some(script), _) => snapshots::run_scripted(&world, second_part_after(script), stop),
         (None, Some(_)) if recipe.is_warm() => snapshots::run_warm(&world, &recipe.branches, stop),
         (None, Some(branch)) => snapshots::run(&world, branch.after, stop),

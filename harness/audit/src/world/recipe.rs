@@ -16,6 +16,7 @@ use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Branch, Ending, Outcome, World};
 
+use super::copies::{self, Experiment, FreshCopy};
 use super::environment::{Environment, for_new_world};
 use super::inner::{GAPS, InnerRun};
 use super::moved::Moved;
@@ -31,7 +32,7 @@ use tribunal_engine::plan::script::Script;
 const FILE: &str = "world.json";
 
 /// The version of a world. It is raised when the format changes, or the same programs run differently.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 
 /// The file beside the recipe with a checksum of each system call.
 const CHECKSUMS: &str = "checksums.bin";
@@ -76,6 +77,11 @@ pub(crate) struct Recipe {
     /// The moments from which the run continues differently.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) branches: Vec<Branch>,
+    /// What the system does without faults.
+    #[serde(default)]
+    pub(super) fresh_copy: FreshCopy,
+    #[serde(skip)]
+    pub(super) experiment: Option<Experiment>,
     /// True if the world keeps a journal.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) listens: bool,
@@ -197,6 +203,8 @@ impl Recipe {
             patience: None,
             script: None,
             branches: Vec::new(),
+            fresh_copy: FreshCopy::Absent,
+            experiment: None,
             listens: false,
             version: VERSION,
             processor: processor(),
@@ -210,6 +218,36 @@ impl Recipe {
             moved: Moved::default(),
             expected: None,
         })
+    }
+
+    /// Returns the recipe of a copy of this run's system. A legacy world has none.
+    pub(super) fn copy(&self, experiment: Experiment) -> Option<Self> {
+        let Run::Plan(mut run) = self.run.clone() else {
+            return None;
+        };
+        (run.seed, run.warm) = (0, None);
+        // One fresh copy serves all runs, whichever comes first.
+        run.clients
+            .take_if(|_| matches!(experiment, Experiment::Fresh(_)));
+
+        Some(Self {
+            run: Run::Plan(run),
+            seed: 0,
+            script: None,
+            branches: Vec::new(),
+            fresh_copy: FreshCopy::Absent,
+            experiment: Some(experiment),
+            listens: false,
+            expected: None,
+            ..self.clone()
+        })
+    }
+
+    /// Has the fresh copy examined again, because the system is no longer the recorded one.
+    pub(super) fn forget_fresh_copy(&mut self) {
+        if matches!(self.fresh_copy, FreshCopy::Examined(_)) {
+            self.fresh_copy = FreshCopy::Pending;
+        }
     }
 
     fn inner_run(&self) -> InnerRun {
@@ -461,10 +499,17 @@ impl Recipe {
 
     /// Returns the world of the run. Its results are put into `folder`, whose name is the seed.
     pub(super) fn world(&self, folder: &Path) -> World {
-        let script = self
-            .script
-            .iter()
-            .filter_map(|script| serde_json::to_vec(script).ok());
+        let mut files =
+            Vec::from_iter(self.script.iter().map(|it| (GIVEN, serde_json::to_vec(it))));
+        files.extend(
+            self.experiment
+                .iter()
+                .map(|it| (copies::EXPERIMENT, serde_json::to_vec(it))),
+        );
+        if let FreshCopy::Examined(baseline) = &self.fresh_copy {
+            files.push((copies::BASELINE, serde_json::to_vec(baseline)));
+        }
+
         let mut arguments = self.arguments.clone();
         let mut environment = self.environment();
         match &self.run {
@@ -502,7 +547,9 @@ impl Recipe {
         } else {
             world
         };
-        script.fold(world, |world, script| world.late_file(GIVEN, script))
+        files.into_iter().fold(world, |world, (name, json)| {
+            world.late_file(name, json.expect("it is plain data"))
+        })
     }
 }
 

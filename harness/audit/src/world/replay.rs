@@ -40,6 +40,11 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
     let mut again = recipe.clone();
     // If this world has no outcome, that of the original run must not stand for it.
     again.outcome = None;
+    let has_changed_files = recipe.has_changed_files();
+    if has_changed_files {
+        again.forget_fresh_copy();
+    }
+
     let (judged, difference) = in_scratch(&recipe, |scratch| {
         again.hide_foreign_home(&scratch.with_file_name("home"));
         let judged = run_and_judge(&mut again, scratch, stop);
@@ -68,7 +73,7 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
             let node = node_on(difference.host);
             (difference, node)
         }),
-        has_changed_files: recipe.has_changed_files(),
+        has_changed_files,
         changes,
     })
 }
@@ -163,6 +168,7 @@ pub fn replay_with(
 ) -> Result<Variant, Failure> {
     let mut recipe = Recipe::read(folder)?;
     recipe.set(parameters);
+    recipe.forget_fresh_copy();
     recipe.listens = true;
     let variant_dir = parent.join(recipe.seed.to_string());
     let judged = in_scratch(&recipe.clone(), |scratch| {

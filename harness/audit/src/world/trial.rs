@@ -23,6 +23,7 @@ use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
 use tribunal_virtual_time::{Ending, REFUSED_CALLS};
 
+use super::copies::FreshCopy;
 use super::recipe::Recipe;
 use super::{Extras, InVirtualTime, outcomes};
 use crate::ending::{SCRIPTS, STARTUP_SCRIPTS};
@@ -38,6 +39,7 @@ const PROBE_PATIENCE: Duration = Duration::from_secs(2);
 /// The first run in virtual time.
 pub struct FirstRun {
     observed: Observed,
+    fresh_copy: FreshCopy,
     /// How long it took in real time.
     pub took: Duration,
 }
@@ -69,6 +71,7 @@ impl<E: Subject> InVirtualTime<E> {
         let observed = self.run_with(seed, Extras::default(), stop);
         FirstRun {
             observed,
+            fresh_copy: self.lock_fresh_copy().clone(),
             took: began.elapsed(),
         }
     }
@@ -150,6 +153,7 @@ impl<E: Subject> InVirtualTime<E> {
     /// Keeps a run until the run of its seed is asked for.
     pub fn keep(&self, run: FirstRun) {
         *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.observed);
+        *self.lock_fresh_copy() = run.fresh_copy;
     }
 }
 

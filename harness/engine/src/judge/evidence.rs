@@ -69,6 +69,13 @@ pub enum Effect {
     ReadsWithoutNodes,
 }
 
+/// What a fresh copy of the system has shown, in one line.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RecoverySummary {
+    pub text: String,
+    pub has_failed_outage: bool,
+}
+
 /// The evidence of one run, or of several.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
@@ -96,6 +103,9 @@ pub struct Evidence {
     /// The number of errors of each kind that the clients of a database have got.
     #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
     pub client_errors: SortedMap<String, u64>,
+    /// Each workload has its own fresh copy.
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    pub fresh_copies: SortedSet<RecoverySummary>,
 }
 
 impl Evidence {
@@ -148,6 +158,7 @@ impl Evidence {
         for (kind, count) in &run.client_errors {
             *self.client_errors.entry(kind.clone()).or_default() += count;
         }
+        self.fresh_copies.extend(run.fresh_copies.iter().cloned());
         self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {
             (Some(sum), Some(events)) => sum.add(events),

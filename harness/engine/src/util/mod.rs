@@ -7,3 +7,4 @@ pub mod machine;
 pub mod moment;
 pub mod quantity;
 pub mod spelling;
+pub mod text;

@@ -42,6 +42,9 @@ use super::topology::{Addresses, ProcessOwner, RemoteHost};
 /// Progress and further probes can make a recovery last this many times its limit.
 const RECOVERY_WAITS_MAX: u64 = 8;
 
+/// The outage of each node may add a rest, a failover and its return.
+const WAITS_PER_OUTAGE: u64 = 3;
+
 /// The timeout for a service that must complete before others start.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -384,7 +387,7 @@ impl Settings {
     /// Returns the time for which a run in virtual time waits for stated timers, and until the system works again.
     pub fn recovery_limit(&self) -> Duration {
         Duration::from_micros(
-            RECOVERY_WAITS_MAX * self.recovery_limit_us()
+            (RECOVERY_WAITS_MAX + WAITS_PER_OUTAGE * self.nodes as u64) * self.recovery_limit_us()
                 + self.tables.faults.timers().stated_wait_us(),
         )
     }

@@ -37,6 +37,9 @@ pub(crate) struct FaultsTable {
     /// The most nodes that are down at once.
     #[cfg_attr(test, schemars(schema_with = "crate::config::schema::down_max"))]
     pub(crate) down_max: Option<DownMax>,
+    /// The others must serve while any set of this many nodes is away.
+    #[cfg_attr(test, schemars(schema_with = "crate::config::schema::down_max"))]
+    pub(crate) tolerates: Option<DownMax>,
     /// The largest jump of a clock.
     pub(crate) jump_max_ms: Option<NonZeroU32>,
     /// Leases and timeouts that outages should outlast, besides those that are observed.
@@ -56,7 +59,7 @@ pub(crate) struct FaultsTable {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(
     deny_unknown_fields,
-    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, jump_max_ms, timers_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
+    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, tolerates, jump_max_ms, timers_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
 )]
 pub(crate) struct OwnFaultTable {
     /// The program that starts it.
@@ -97,7 +100,9 @@ impl TryFrom<toml::Value> for DownMax {
         match value {
             toml::Value::String(text) if text == "minority" => Ok(Self::Minority),
             toml::Value::Integer(count @ 1..) => Ok(Self::Nodes(count as usize)),
-            _ => Err("`down_max` must be a number of nodes from 1 on, or \"minority\""),
+            _ => Err(
+                "`down_max` and `tolerates` must be a number of nodes from 1 on, or \"minority\"",
+            ),
         }
     }
 }
@@ -231,6 +236,7 @@ impl<'de> Deserialize<'de> for FaultsTable {
                         "settle_ms" => table.settle_ms = Some(map.next_value()?),
                         "recovery_ms" => table.recovery_ms = Some(map.next_value()?),
                         "down_max" => table.down_max = Some(map.next_value()?),
+                        "tolerates" => table.tolerates = Some(map.next_value()?),
                         "jump_max_ms" => table.jump_max_ms = Some(map.next_value()?),
                         "timers_ms" => table.timers_ms = map.next_value()?,
                         "value_bytes_max" => table.value_bytes_max = Some(map.next_value()?),

@@ -9,7 +9,7 @@
 //! | [`Clients`] | the clients' processes, their operations in flight, and test commands |
 //! | [`Faults`] | the active faults, changes of members, and bootstraps |
 
-pub(super) mod clients;
+mod clients;
 mod context;
 mod faults;
 mod nodes;
@@ -22,8 +22,6 @@ mod system;
 mod triggers;
 mod workload;
 
-use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use self::clients::Clients;
@@ -68,27 +66,5 @@ impl Cluster {
             steering: Steering::default(),
             spool: Spool::default(),
         })
-    }
-}
-
-/// Holds the cluster of the first run between its startup and that run.
-#[derive(Clone, Default)]
-pub struct FirstCluster(Arc<Mutex<Option<Cluster>>>);
-
-impl FirstCluster {
-    pub(super) fn new(cluster: Cluster) -> Self {
-        Self(Arc::new(Mutex::new(Some(cluster))))
-    }
-
-    /// Returns the cluster, if it was started for this run.
-    pub(super) fn take(&self, seed: u64) -> Option<Cluster> {
-        let cluster = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
-        cluster.filter(|cluster| cluster.run.seed == seed)
-    }
-}
-
-impl fmt::Debug for FirstCluster {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("FirstCluster")
     }
 }

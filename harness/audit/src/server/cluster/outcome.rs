@@ -6,6 +6,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::judge::level::convergence;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::choices::unrestricted_seed;
+use tribunal_engine::recovery::Blame;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::fault_coverage::longest_outage_us;
 use tribunal_engine::run::system::drive::Driven;
@@ -107,8 +108,11 @@ impl Cluster {
             convergence::mark(&mut events[position], &run.plan.settings.label(node));
         }
         let unchecked = events.split_off(self.recovered.checked_events.unwrap_or(events.len()));
-        if !stalls.stalls.is_empty() || run.is_over.load(Ordering::Relaxed) || run.failure.is_some()
-        {
+        let has_stalled = stalls
+            .stalls
+            .iter()
+            .any(|it| !matches!(it.work.blame, Blame::Gap(_)));
+        if has_stalled || run.is_over.load(Ordering::Relaxed) || run.failure.is_some() {
             events.extend(
                 unchecked
                     .into_iter()

@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::generator::seq;
+use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::witnesses::with_witnesses;
+use tribunal_engine::recovery::Baseline;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
@@ -22,6 +25,7 @@ use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::server::violations::Phase;
 use crate::world::begin_test;
+use crate::world::copies::{self, Experiment};
 
 impl Cluster {
     /// Makes the run of a seed. What programs wrote remains in its folder, and is [judged](crate::server::judge) separately.
@@ -31,12 +35,13 @@ impl Cluster {
     pub(crate) fn run(
         plan: &Plan,
         seed: u64,
+        started: Option<Self>,
         stop: &dyn Fn() -> bool,
     ) -> Result<EndedRun, Box<Verdict>> {
         let _span = log::enter_run(seed);
 
         // Setup. The cluster of the first run has been started before, to see whether there is anything to audit.
-        let mut cluster = match plan.first.take(seed) {
+        let mut cluster = match started.filter(|it| it.run.seed == seed) {
             Some(cluster) => cluster,
             None => Self::start(plan, seed, stop).map_err(failed)?,
         };
@@ -46,15 +51,22 @@ impl Cluster {
         }
         let setup_us = cluster.run.now_us();
         cluster.begin();
+        let experiment = cluster.read_copies();
 
         // Operations under faults, which end with `SystemUnderTest::recover`.
-        let (mut options, fresh) = cluster.drive_options(workload, &listing, setup_us);
+        let mut options = cluster.drive_options(workload, &listing, setup_us);
         let finals = std::mem::replace(&mut options.final_generator, seq([]));
+        if let Some(experiment) = experiment {
+            (options.generator, options.nemesis) = (seq([]), Nemesis::from_script([]));
+            let mut driver = Driver::start(&mut cluster, options, stop);
+            Recovery::new(&mut cluster, &mut driver, &listing, stop).experiment(experiment);
+            return Err(failed("a copy has no verdict".to_owned()).into());
+        }
         let mut driver = Driver::start(&mut cluster, options, stop);
 
         // Probes, final operations and late effects.
         let finals = cluster.place_finals(finals);
-        let mut recovery = Recovery::new(&mut cluster, &mut driver, &listing, fresh, stop);
+        let mut recovery = Recovery::new(&mut cluster, &mut driver, &listing, stop);
         let mut driven = recovery.run(finals);
 
         // Evidence, before the probes that disturb the cluster.
@@ -115,13 +127,34 @@ impl Cluster {
         self.nodes.begin(&mut self.run);
     }
 
+    /// Takes the baseline that a world has been given. Returns its experiment, if it is itself a copy.
+    fn read_copies(&mut self) -> Option<Experiment> {
+        let run = &mut self.run;
+        if run.plan.time != Time::Virtual {
+            return None;
+        }
+
+        match copies::given::<Option<Baseline>>(copies::BASELINE) {
+            Some(Some(baseline)) => {
+                run.evidence.fresh_copies.extend(baseline.summary());
+                run.recovery.baseline = baseline;
+            }
+            Some(None) => run.evidence.omit(Omission::NoFreshCopy),
+            None => {}
+        }
+
+        let experiment = copies::given(copies::EXPERIMENT);
+        run.is_copy = experiment.is_some();
+        self.clients.asks_all_nodes = run.is_copy || run.recovery.baseline.has_followers();
+        experiment
+    }
+
     /// Collects the evidence of nodes and faults.
     fn collect_evidence(&mut self, coverage: &mut Coverage, stop: &dyn Fn() -> bool) {
         self.nodes.collect_evidence(&mut self.run, coverage);
         self.faults.collect_evidence(&mut self.run, coverage);
         self.nodes.finish_logs(&mut self.run);
         self.count_faults(coverage);
-        self.count_failover();
 
         self.nodes.await_late_setup(&mut self.run, stop);
     }

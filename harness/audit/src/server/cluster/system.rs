@@ -79,7 +79,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn admit(&mut self, fault: Fault) -> Option<Fault> {
-        self.nodes.note_roles(&mut self.run);
+        self.nodes.note_reporting(&mut self.run);
         self.faults.admit(&mut self.run, &mut self.nodes, fault)
     }
 
@@ -127,7 +127,9 @@ impl SystemUnderTest for Cluster {
         if self.run.has_begun {
             self.faults
                 .finish(&mut self.run, &mut self.nodes, &mut self.clients, stop);
-            self.run.recovery.healed_us = Some(self.run.now_us());
+            self.run.note_first_fault();
+            let (now_us, faults) = (self.run.now_us(), self.run.log.injected().len());
+            self.run.recovery.heal(now_us, faults);
         }
         self.recovered.unhealthy = await_health(&mut self.run, &mut self.nodes, stop);
     }
@@ -172,7 +174,7 @@ impl SystemUnderTest for Cluster {
             progress: Progress::default(),
         };
         self.run.log.now_ns = u64::try_from(self.run.start.elapsed().as_nanos()).ok();
-        nemesis.insist(|| self.note_stalled_majority());
+        nemesis.insist(|| self.awaits_majority());
         let steered = self.steering.poll(nemesis, &context);
         if let Some(seed) = self.run.supervisor_result(steered).flatten() {
             self.steering.count_recorded(self.run.log.events());

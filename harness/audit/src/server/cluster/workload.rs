@@ -9,18 +9,18 @@ use tribunal_engine::plan::generator::{
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
 use tribunal_engine::plan::workload::witnesses::with_witnesses;
+use tribunal_engine::recovery::UnusedCalls;
 use tribunal_engine::run::system::drive::{Options, drive};
 use tribunal_engine::util::log;
 use tribunal_histories::EventRecord;
 
 use super::Cluster;
+use crate::Time;
 use crate::ending::{SCRIPTS, attributed_to};
 use crate::server::failure::failed;
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
-use crate::server::recovery::fresh::SharedFresh;
 use crate::world::{as_scripted, given_script, is_steered, is_warm};
-use crate::{Time, embedded};
 
 /// Pause before a failed final read is retried, in microseconds.
 const FINAL_PAUSE_US: u64 = 100_000;
@@ -53,14 +53,14 @@ impl Cluster {
         Some(workload)
     }
 
-    /// Returns the generators and the nemesis of the run, and the source of its probes.
+    /// Returns the generators and the nemesis of the run, and creates the source of its probes.
     /// `setup_us` is the time that the cluster took to start.
     pub(super) fn drive_options(
         &mut self,
         workload: Workload,
         listing: &Listing,
         setup_us: u64,
-    ) -> (Options, Option<SharedFresh>) {
+    ) -> Options {
         let workload = self.workload_for_rounds().unwrap_or(workload);
         let (plan, seed) = (&self.run.plan, self.run.seed);
 
@@ -94,21 +94,17 @@ impl Cluster {
         let mut options = follow_script(plan, options);
         self.run.is_scripted = given_script(plan.time).is_some();
 
-        // The final operations of a Rust test already continue until each kind has succeeded.
-        if !plan.has_clients() || embedded::host().is_some() {
-            return (options, None);
+        if !plan.has_probes() {
+            return options;
         }
         let operations = listing.operations.clone().unwrap_or_else(|| {
             let operations = (plan.workload.operations)(&plan.options_of(seed));
-            let nodes = plan
-                .settings
-                .served_nodes()
-                .min(plan.clients() + plan.spare_clients());
-            reserve([(plan.clients().max(nodes), operations)], seq([]))
+            reserve([(plan.clients(), operations)], seq([]))
         });
-        let fresh = SharedFresh::new(operations, plan.declarations(), plan.has_own_workload());
-        options.generator = fresh.follow(options.generator, true);
-        (options, Some(fresh))
+        let calls = UnusedCalls::new(operations, plan.declarations(), plan.has_own_workload());
+        options.generator = calls.follow(options.generator, true);
+        self.run.recovery.calls = Some(calls);
+        options
     }
 
     /// Gives the final operations to the clients that the run has needed. Those of a script have their threads.

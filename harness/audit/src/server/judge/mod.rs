@@ -47,6 +47,7 @@ use super::plan::Plan;
 use super::violations::{Phase, Violation, Violations, split_invalid};
 use crate::config::tables::test_template::NO_CLIENTS;
 use crate::ending::judge_availability;
+use crate::world::copies;
 use crate::{Time, embedded, events, timeline};
 
 const INSTALLATION_HINT: &str = "This run tested the installation: a power failure undid unsynced changes from the first \
@@ -72,6 +73,8 @@ pub(super) fn judge(
     }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
+    run.stalls
+        .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
     let (lines, shutdown) = run.log_lengths.lines();
     let judge = Judge {
         plan,

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_histories::NodeId;
+use tribunal_engine::recovery::{self, Lock};
 
 use super::{Checked, Output, undecided};
 use crate::config::tables::output::Exclusive;
@@ -106,33 +106,25 @@ fn holds(property: &Exclusive, lines: &[&Line]) -> Vec<Hold> {
     holds
 }
 
-/// A hold, as far as it shows whether its lock still works.
-#[derive(Debug)]
-pub(crate) struct Taken {
-    pub(crate) key: String,
-    pub(crate) node: NodeId,
-    pub(crate) at_us: u64,
-    pub(crate) released_us: Option<u64>,
-    /// True if it was not released, and its process still runs.
-    pub(crate) is_held: bool,
-}
-
 /// Lists the holds so far. `is_running` says whether the process that printed a line still runs.
 pub(in crate::server) fn taken(
     property: &Exclusive,
     output: &Output<'_>,
     is_running: impl Fn(&Line) -> bool,
-) -> Vec<Taken> {
+) -> Vec<recovery::Hold> {
     let lines = &output.lines;
     let taken = holds(property, lines).into_iter().map(
         |Hold {
              key, begin, end, ..
-         }| Taken {
-            key,
+         }| recovery::Hold {
+            lock: Lock {
+                property: property.name.to_owned(),
+                key,
+            },
             node: lines[begin].node,
             at_us: lines[begin].at_us,
-            released_us: end.map(|end| lines[end].at_us),
-            is_held: end.is_none() && is_running(lines[begin]),
+            is_released: end.is_some(),
+            is_abandoned: end.is_none() && !is_running(lines[begin]),
         },
     );
     taken.collect()

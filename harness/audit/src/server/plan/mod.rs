@@ -3,22 +3,20 @@
 mod database;
 mod level;
 mod obligations;
+mod outages;
 mod pace;
 mod seeds;
 mod threads;
 pub(super) mod turns;
 mod warm;
 
-use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_checkers::Limits;
-use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::declarations::Declarations;
@@ -28,25 +26,18 @@ use tribunal_engine::plan::nemesis::{
 };
 use tribunal_engine::plan::workload;
 use tribunal_histories::NodeId;
-use tribunal_report::progress::note;
 
 pub(crate) use self::seeds::RunProfile;
 pub use self::seeds::{SearchOptions, Technique};
 use super::ablation::EvidenceSource;
 use super::client::advice::ClientSetup;
-use super::cluster::clients::thread::client_of_log;
-use super::cluster::{Cluster, FirstCluster};
 use super::controls::Trial;
 use super::earlier_faults::EarlierFaults;
 use crate::config::network_kind::NetworkKind;
 use crate::config::settings::Settings;
 use crate::config::sql_isolation::SqlIsolation;
-use crate::interference::Interference;
 use crate::live::capabilities;
 use crate::{Availability, Time};
-
-/// If the first run takes longer than this to begin, the user is told what it waits for.
-const SLOW_START: Duration = Duration::from_secs(5);
 
 /// How long cuts last, in microseconds, if the file does not say it.
 const CUT_US: (u64, u64) = (5_000_000, 7_000_000);
@@ -97,8 +88,6 @@ pub struct Plan {
     pub has_accepted_failures: bool,
     /// True if one of those failures is a stale read.
     pub accepts_stale_reads: bool,
-    /// The cluster of the first run, which is started before anything else.
-    pub first: FirstCluster,
     /// What all runs leave out.
     pub omissions: Vec<Omission>,
     /// Its part in a self-test, if it has one.
@@ -240,48 +229,10 @@ impl Plan {
         let latest = latest.into_iter().map(|(_, name)| name);
         [format!("{node}.log")].into_iter().chain(latest).collect()
     }
+}
 
-    /// Starts the nodes and clients of the first run, which has this seed. This shows whether there is anything to
-    /// audit. The error says why not.
-    pub fn start_first(&mut self, seed: u64, stop: &dyn Fn() -> bool) -> Result<(), String> {
-        let (began, is_reported) = (Instant::now(), Cell::new(false));
-        let interference = Interference::watch();
-        let started = Cluster::start(self, seed, &|| {
-            if !is_reported.get() && began.elapsed() >= SLOW_START {
-                is_reported.set(true);
-                let timeout_s = self.settings.health_timeout().as_secs_f64();
-                let folder = self.directory.join(seed.to_string());
-                if self.settings.tables.is_running_database {
-                    note("waiting for the database");
-                    return stop();
-                }
-                note(&format!(
-                    "waiting up to {timeout_s} s for the health checks (timeout_ms in [health]); logs are in {}",
-                    folder.display()
-                ));
-            }
-            stop()
-        });
-
-        // Such a start says nothing about the subject. The first run tries again, and reports the limit if it meets it too.
-        if interference.check().is_err() {
-            if let Ok(mut cluster) = started {
-                cluster.stop();
-            }
-            return Ok(());
-        }
-
-        let mut cluster = started?;
-        if let Some(failure) = cluster.take_setup_error() {
-            cluster.stop();
-            return Err(match failure.judgement {
-                Judgement::Unknown { why, .. } => why,
-                _ => failure.sentences.join("\n"),
-            });
-        }
-
-        // The first run continues with this cluster, so nothing is started twice.
-        self.first = FirstCluster::new(cluster);
-        Ok(())
-    }
+/// Returns the number of the client that a log file belongs to.
+fn client_of_log(file_name: &str) -> Option<usize> {
+    let number = file_name.strip_prefix("client-")?.strip_suffix(".log")?;
+    number.parse().ok()
 }

@@ -116,8 +116,6 @@ table! {
             "there are no events of {names}";
         NodeEntries { node: String, source: EventSource, event: Option<String> } => source.scope(event.as_deref()), Some(Operations),
             "{}", unreported(names, *source, event.as_deref());
-        ReplicaEntries { node: String } => EveryRun, None,
-            "{node} reported no entry, so it may be stuck: see its log, or raise faults.recovery_ms";
         EventProperty { name: String } => SomeRun, Some(Operations),
             "“{names}” never had anything to check: report its events, or run longer";
         EventGroups => SomeRun, Some(Operations),
@@ -155,8 +153,6 @@ table! {
             "the cluster refused every change of members after the faults: see membership.log, or raise faults.recovery_ms";
         Bootstrap => SomeRun, Some(Faults),
             "[bootstrap] never ran, because no majority was lost: use `--faults kill:all`";
-        Failover => SomeRun, Some(Faults),
-            "a majority stopped serving without the other nodes, and no run showed a failover: unless the primary is fixed, see the logs, and check that [faults] has down_max";
         Leader => SomeRun, Some(Leaders),
             "faults were aimed at the leader, but no leader was known";
 
@@ -164,6 +160,12 @@ table! {
             "the test missed a planted bug";
         Shards { topic: Topic } => SomeRun, Some(*topic),
             "a shard was accepted with untested {topic}";
+
+        // Only the runs of earlier releases have these.
+        ReplicaEntries { node: String } => EveryRun, None,
+            "{node} reported no entry, so it may be stuck: see its log, or raise faults.recovery_ms";
+        Failover => SomeRun, Some(Faults),
+            "a majority stopped serving without the other nodes, and no run showed a failover: unless the primary is fixed, see the logs, and set `tolerates` in [faults]";
     }
 
     /// Something that a run has exempted, truncated, dropped, approximated, or replaced by a fallback.
@@ -248,15 +250,19 @@ table! {
         AbsenceNotListed { operation: String, error: String, entry: String } => EveryRun, None,
             "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to [operation.{operation}]";
         OperationRefused { operation: String, error: String } => EveryRun, None,
-            "at the end of a run, `{operation}` was only refused ({error}), as it sometimes was before";
+            "at the end of a run, `{operation}` was only refused ({error}), which also happens without faults: if it must always succeed, declare it with `refusable = false`";
         OperationNotRetried { operation: String, has_other_update: bool } => EveryRun, (!has_other_update).then_some(Operations),
             "no `{operation}` was left to try at the end of a run: if the workload is your own, list more of them";
         KeyNotRetried { key: String } => EveryRun, Some(Operations),
             "an update of key {key} failed at the end of a run, and the workload had no other: if it is your own, list more";
         ReplicaBehind { node: String } => EveryRun, None,
             "{node} stayed a few entries behind in a group that got no new ones";
-        QuorumUnconfirmed { absent: String } => EveryRun, Some(Nodes),
-            "after the faults, no update succeeded without {absent}, so a follower may be stuck: if any minority may be down, say so with down_max in [faults]";
+        NoFreshCopy => EveryRun, None,
+            "a copy without faults crashed or did not serve, so recovery was compared only with the beginning of each run";
+        FreshCopyFailed { absent: String } => EveryRun, Some(Nodes),
+            "a fresh copy completed no update without {absent}, in spite of `tolerates`, but a run did: run more seeds, or raise faults.recovery_ms";
+        OutagesUntested { why: String, is_promised: bool } => EveryRun, is_promised.then_some(Faults),
+            "failover: {why}";
         WorkerIdle { node: String } => EveryRun, None,
             "{node} finished no job at the end of a run, but other workers left none waiting: see its log";
         LockNotRetaken { property: String } => EveryRun, None,
@@ -321,6 +327,8 @@ table! {
             "the shards were run by an earlier build, and say nothing about this one";
 
         // Only the runs of earlier releases have these.
+        QuorumUnconfirmed { absent: String } => EveryRun, Some(Nodes),
+            "after the faults, no update succeeded without {absent}, so a follower may be stuck: if any minority may be down, say so with `tolerates` in [faults]";
         MembersUnconfirmed { expected: String, listed: Option<String>, seed: Option<u64> } => EveryRun, Some(Nodes),
             "the members after a run should be {expected}, but the cluster does not list these; see membership.log";
         MemberDisagrees { node: String, listed: String } => EveryRun, Some(Nodes),

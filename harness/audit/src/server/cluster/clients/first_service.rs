@@ -4,10 +4,9 @@
 //! and less often, and no fault begins. A write succeeds at 9.6 s, so a run of three seconds ends at 12.6 s. These
 //! attempts are in the history, because any of them may take effect.
 
+use tribunal_engine::recovery::Ended;
 use tribunal_engine::run::warm::FIRST_SERVICE_MAX_US;
 use tribunal_histories::{Kind, NodeSet};
-
-use crate::server::recovery::Ended;
 
 /// The longest pause between two rounds of attempts.
 const PAUSE_MAX_US: u64 = 2_000_000;

@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{Invocation, seq};
 use tribunal_engine::plan::workload::{Options, Workload};
+use tribunal_engine::recovery::Ended;
 use tribunal_engine::run::system::{Completion, RunLog};
 use tribunal_histories::{Kind, Value};
 
@@ -34,7 +35,6 @@ use super::context::RunContext;
 use super::nodes::Nodes;
 use crate::server::plugins;
 use crate::server::plugins::workload::Listing;
-use crate::server::recovery::Ended;
 use crate::world::workload_options;
 
 pub(crate) struct Clients {
@@ -51,6 +51,8 @@ pub(crate) struct Clients {
     pub(super) start_us: u64,
     /// Present if operations may change their node.
     pub(super) router: Option<Router>,
+    /// True if each node gets a client after the faults, because any may have become the leader.
+    pub(super) asks_all_nodes: bool,
 }
 
 impl Clients {
@@ -65,6 +67,7 @@ impl Clients {
             commands: Commands::new(run.plan.turns(run.seed)),
             forgery: Forgery::default(),
             start_us: 0,
+            asks_all_nodes: false,
             router: run.plan.routes_operations().then(|| Router::new(&run.plan)),
         }
     }
@@ -133,7 +136,6 @@ impl Clients {
         let request = request_line(run, invocation.process, call);
         let client = &mut self.threads[thread];
         client.in_flight = Some(invocation);
-        client.faults_at_call = run.log.injected().len();
         client.untaken_ns = Some(run.log.now_ns.unwrap_or_default());
         (client.ended_nodes_at_call, client.postponed) = (nodes.ended_count(), None);
         if call.function == CRASH {
@@ -222,22 +224,15 @@ impl Clients {
             is_timeout,
             at_us: run.now_us(),
             faults,
-            spans_fault: faults != self.threads[thread].faults_at_call,
         };
         if run.has_begun {
             if let Some(router) = &self.router {
                 nodes.accepting = router.record(run, &ended);
             }
             run.count_update_of_new_member(&ended);
-            let operation = run.plan.declarations().of(ended.call.function);
-            if operation.is_update(&ended.call.value)
-                && (kind == Kind::Ok || !operation.may_be_refused())
-            {
-                run.recovery.record_update(&ended);
-            }
-            run.recovery.record(ended);
+            run.record_operation(ended);
         } else {
-            run.recovery.operations.record_setup(&ended);
+            run.recovery.add_setup(&ended);
         }
         self.threads[thread].has_failed = kind != Kind::Ok;
         if kind != Kind::Ok {

@@ -22,8 +22,8 @@ impl Clients {
     /// Returns the number of clients after the faults. If too few clients had to look for the leader, each node gets one.
     pub(crate) fn final_count(&self, run: &RunContext) -> usize {
         let clients = run.plan.clients();
-        let has_spares =
-            self.router.is_some() && self.threads[clients..].iter().any(|it| it.began.is_some());
+        let has_spares = self.router.is_some()
+            && (self.asks_all_nodes || self.threads[clients..].iter().any(|it| it.began.is_some()));
         clients.max(usize::from(has_spares) * run.plan.settings.served_nodes())
     }
 

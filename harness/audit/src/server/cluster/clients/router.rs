@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::{Context, Generator, Interpreter, Invocation, Next, Update};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
+use tribunal_engine::recovery::Ended;
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::first_service::FirstService;
@@ -17,7 +18,6 @@ use super::routes::Routes;
 use crate::server::cluster::context::RunContext;
 use crate::server::cluster::nodes::Nodes;
 use crate::server::plan::Plan;
-use crate::server::recovery::Ended;
 
 #[derive(Clone)]
 pub(crate) struct Router(Arc<Mutex<State>>);
@@ -32,6 +32,8 @@ struct State {
     /// The followers that have refused a read since the faults ended, and whether any node has answered one.
     refusing: NodeSet,
     has_final_read: bool,
+    /// The number of successes minus that of failures.
+    balance: i64,
 }
 
 impl Router {
@@ -43,6 +45,7 @@ impl Router {
             running: BTreeMap::new(),
             refusing: NodeSet::EMPTY,
             has_final_read: false,
+            balance: 0,
         })))
     }
 
@@ -116,15 +119,20 @@ impl Router {
 
     /// Records how an operation has ended. Returns the leader, if followers refuse updates.
     pub(super) fn record(&self, run: &RunContext, ended: &Ended) -> Option<NodeId> {
-        let (state, operations) = (&mut *self.lock(), &run.recovery.operations);
+        let (state, baseline) = (&mut *self.lock(), &run.recovery.baseline);
         let declarations = run.plan.declarations();
         let is_read = declarations.is_read(&ended.call);
-        let is_shared = operations
-            .sharing(operations.kind_of(&ended.call))
-            .contains(ended.node);
+        let kind = run.recovery.workload.kind_of(&ended.call);
+        let is_shared =
+            baseline.is_served_by_all(kind) || ended.kind == Kind::Ok && baseline.serving(kind) > 1;
 
         let client = state.running.get(&ended.thread).unwrap_or(&ended.thread);
-        state.routes.record(*client, ended, is_shared);
+        // If a rate limit refuses most operations, clients look for a node that accepts them, as they do for a leader.
+        state.balance += if ended.kind == Kind::Ok { 1 } else { -1 };
+        let is_overloaded = baseline.is_flaky(kind) && state.balance < 0;
+        state
+            .routes
+            .record(*client, ended, is_shared && !is_overloaded);
         if ended.kind == Kind::Ok || !declarations.of(ended.call.function).may_be_refused() {
             state.first_service.record(ended, !is_read);
         }
@@ -132,7 +140,7 @@ impl Router {
         if is_read && run.recovery.has_begun() {
             state.has_final_read |= ended.kind == Kind::Ok;
             state.refusing.remove(ended.node);
-            if ended.kind == Kind::Fail && !ended.is_timeout && operations.has_one_server() {
+            if ended.kind == Kind::Fail && !ended.is_timeout && !is_shared {
                 state.refusing.insert(ended.node);
             }
         }

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Call;
+use tribunal_engine::recovery::{Ended, text_of};
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::hints::{Aliases, Hint};
-use crate::server::recovery::{Ended, text_of};
 
 /// The number of successes after which a client first returns to its own node, and the most.
 const STAY_MIN: u32 = 2;
@@ -106,7 +106,7 @@ impl Routes {
         self.accepting.filter(|_| self.has_followers)
     }
 
-    /// Records the outcome of a client's operation. `is_shared` says that its node has served beside others, so that an
+    /// Records the outcome of a client's operation. `is_shared` says that its node serves beside others, so that an
     /// error there is no reason to leave.
     pub(super) fn record(&mut self, client: usize, ended: &Ended, is_shared: bool) {
         let (access, node) = (self.access(&ended.call), ended.node);
@@ -224,7 +224,6 @@ mod tests {
                 is_timeout: false,
                 at_us: 0,
                 faults: 0,
-                spans_fault: false,
             };
             routes.record(0, &ended, false);
             (node.index() + 1).to_string()

@@ -21,12 +21,6 @@ pub(crate) fn client_name(process: usize) -> String {
     format!("client-{process}")
 }
 
-/// Returns the number of the client that a log file belongs to.
-pub(crate) fn client_of_log(file_name: &str) -> Option<usize> {
-    let number = file_name.strip_prefix("client-")?.strip_suffix(".log")?;
-    number.parse().ok()
-}
-
 /// The client of a thread, and the operation that it was sent and has not answered.
 #[derive(Default)]
 pub(crate) struct ClientThread {
@@ -47,7 +41,6 @@ pub(crate) struct ClientThread {
     pub(crate) in_flight: Option<Invocation>,
     /// The number of node processes that had ended when that operation was sent, and the number of faults.
     pub(crate) ended_nodes_at_call: u64,
-    pub(crate) faults_at_call: usize,
     /// True if the audit has stopped waiting for it.
     pub(crate) has_timed_out: bool,
     /// The request for that operation, while the client repeats an earlier one for a self-test.

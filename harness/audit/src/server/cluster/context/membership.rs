@@ -2,13 +2,13 @@
 
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::Members;
+use tribunal_engine::recovery::Ended;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::RunContext;
 use super::roster::Roster;
 use crate::config::settings::Settings;
 use crate::config::tables::membership::Start;
-use crate::server::recovery::Ended;
 
 /// All sets are empty without `[membership]`.
 #[derive(Default)]
@@ -98,7 +98,7 @@ impl Membership {
 impl RunContext {
     /// Requires added members to accept updates, if the others all do.
     pub(crate) fn count_update_of_new_member(&mut self, ended: &Ended) {
-        let (membership, operations) = (&self.membership, &self.recovery.operations);
+        let (membership, record) = (&self.membership, &self.recovery);
         let is_new = membership
             .added
             .and(membership.roster.members)
@@ -110,9 +110,9 @@ impl RunContext {
             .is_update(&ended.call.value);
         if is_new
             && is_update
-            && !operations
-                .sharing(operations.kind_of(&ended.call))
-                .is_empty()
+            && record
+                .baseline
+                .is_served_by_all(record.workload.kind_of(&ended.call))
         {
             self.evidence.counts.add(
                 Obligation::NewMemberUpdated,

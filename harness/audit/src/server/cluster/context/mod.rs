@@ -15,8 +15,9 @@ use std::time::Instant;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::recovery::{Ended, Record, Workload};
 use tribunal_engine::run::system::RunLog;
-use tribunal_histories::NodeId;
+use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use self::membership::Membership;
 use crate::Time;
@@ -28,8 +29,6 @@ use crate::server::controls::{Control, Trial};
 use crate::server::crash::Crash;
 use crate::server::failure::{failed, failed_with_log};
 use crate::server::plan::{Plan, RunProfile};
-use crate::server::recovery::RecoveryRecord;
-use crate::server::recovery::operations::Operations;
 use crate::server::violations::{Phase, Violation, Violations, assertion_name};
 
 pub(crate) struct RunContext {
@@ -52,17 +51,49 @@ pub(crate) struct RunContext {
     pub(super) has_overlap: bool,
     /// True if the faults come from a script, and not from the plan's selection.
     pub(super) is_scripted: bool,
+    /// True for a fresh or a worn copy, which has no verdict.
+    pub(super) is_copy: bool,
     /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
 
     pub(super) log: RunLog,
-    pub(super) recovery: RecoveryRecord,
+    pub(super) recovery: Record,
+    pub(super) waiting: Waiting,
     pub(super) violations: Violations,
     pub(super) evidence: Evidence,
     /// The number of faults without any effect, by name.
     pub(super) idle_faults: BTreeMap<&'static str, u64>,
     /// The first problem that prevents the run from continuing.
     pub(super) failure: Option<Verdict>,
+}
+
+/// The state of the waits for a majority and for recovery.
+#[derive(Default)]
+pub(super) struct Waiting {
+    /// The updates that have failed since the last success and the last fault, although they have worked before.
+    pub(super) failed_updates: Vec<Ended>,
+    /// True once a long wait has checked the run so far, and if it was invalid.
+    pub(super) was_checked: bool,
+    pub(super) is_abandoned: bool,
+}
+
+fn new_record(plan: &Plan) -> Record {
+    let (described, spares) = (plan.described_operations(), plan.settings.first_spares());
+    let mut unsupported = plan.workload.expected.to_vec();
+    unsupported.retain(|it| plan.uses_operation_tables() && !described.contains(it));
+
+    let workload = Workload {
+        declarations: plan.declarations(),
+        is_own: plan.has_own_workload(),
+        unsupported,
+        lacks_clients: !plan.routes_operations() && plan.clients() < plan.settings.served_nodes(),
+    };
+    Record::new(
+        workload,
+        NodeSet::from_iter(plan.client_nodes())
+            .without(spares)
+            .len(),
+    )
 }
 
 /// Starts the kind of network that a plan asks for.
@@ -144,12 +175,11 @@ impl RunContext {
             phase: Phase::Run,
             has_overlap: false,
             is_scripted: false,
+            is_copy: false,
             is_over: Arc::default(),
             log: RunLog::new(false),
-            recovery: RecoveryRecord {
-                operations: Operations::new(plan.declarations(), plan.has_own_workload()),
-                ..RecoveryRecord::default()
-            },
+            recovery: new_record(plan),
+            waiting: Waiting::default(),
             violations: Violations::default(),
             evidence: Evidence::default(),
             idle_faults: BTreeMap::new(),
@@ -192,6 +222,32 @@ impl RunContext {
 
     pub(super) fn has_commands_or_containers(&self) -> bool {
         !self.plan.settings.templates.is_empty() || self.plan.settings.has_containers()
+    }
+
+    pub(super) fn note_first_fault(&mut self) {
+        self.recovery.first_fault_us = self
+            .log
+            .injected()
+            .iter()
+            .find(|it| !it.1.is_end())
+            .map(|it| it.0);
+    }
+
+    /// Records an operation of the run for the checks of recovery.
+    pub(super) fn record_operation(&mut self, ended: Ended) {
+        let operation = self.plan.declarations().of(ended.call.function);
+        let (failed, is_ok) = (&mut self.waiting.failed_updates, ended.kind == Kind::Ok);
+        if operation.is_update(&ended.call.value) && (is_ok || !operation.may_be_refused()) {
+            if is_ok || failed.first().is_some_and(|it| it.faults != ended.faults) {
+                failed.clear();
+            }
+            if !is_ok && self.recovery.has_worked(&ended.call) {
+                failed.push(ended.clone());
+            }
+        }
+
+        self.note_first_fault();
+        self.recovery.add(ended);
     }
 
     /// Ends the run with this verdict, unless it has failed already.

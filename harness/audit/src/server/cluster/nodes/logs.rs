@@ -14,7 +14,6 @@ use crate::platform::hosts::host_of_node;
 use crate::server::cluster::context::RunContext;
 use crate::server::logs::lines::{Life, Line};
 use crate::server::plan::Plan;
-use crate::server::recovery::replicas::replicated_groups;
 
 /// A node is in a loop if it prints this much while it is idle, and this many times as much as usual.
 const LOOP_BYTES_PER_S: u64 = 50_000;
@@ -116,14 +115,11 @@ impl Nodes {
         self.events.replicas()
     }
 
-    /// Records who leads and who follows before a fault.
-    pub(crate) fn note_roles(&self, run: &mut RunContext) {
-        run.recovery.leaders = run
-            .recovery
-            .leaders
-            .or(self.leaders(run).into_iter().collect());
-        run.recovery
-            .replicated_groups
-            .get_or_insert_with(|| replicated_groups(&self.events.replicas()));
+    /// Without a fresh copy, records which nodes report entries before the first fault.
+    pub(crate) fn note_reporting(&self, run: &mut RunContext) {
+        if !run.recovery.baseline.is_fresh && run.log.injected().is_empty() {
+            run.recovery.baseline.reporting =
+                self.events.replicas().iter().map(|it| it.node).collect();
+        }
     }
 }

@@ -61,10 +61,6 @@ impl Nodes {
         leaders
     }
 
-    pub(crate) fn has_protocol_events(&self) -> bool {
-        self.events.has_events()
-    }
-
     /// Returns whether a node is starting or stopping, or a script runs.
     pub(crate) fn are_changing(&self) -> bool {
         !self.scripts.orders.is_empty() || self.servers.iter().any(is_changing)

@@ -5,6 +5,9 @@ use std::time::Duration;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_engine::plan::nemesis::{Fault, Selection};
+use tribunal_engine::recovery::operations::standbys;
+use tribunal_engine::recovery::worn::Wear;
+use tribunal_engine::recovery::{Blame, Part, Recoverable};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 use tribunal_virtual_time::threads;
@@ -18,7 +21,7 @@ use crate::server::cluster::Cluster;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
 use crate::server::failure::failed;
 use crate::server::hang::Stalls;
-use crate::server::recovery::{Blame, Part};
+use crate::world::copies;
 
 impl Recovery<'_> {
     /// Records how the recovery has ended.
@@ -29,9 +32,9 @@ impl Recovery<'_> {
                 .omissions
                 .extend(self.listing.omission(run.recovery.ended_before_heal));
         }
-        for node in self.client_nodes().iter() {
+        for node in standbys(self.record()).iter() {
             if let Some(covered) = coverage.nodes.get_mut(&node) {
-                covered.is_standby = covered.last.total() > 0 && self.operations().is_standby(node);
+                covered.is_standby = covered.last.total() > 0;
             }
         }
 
@@ -86,12 +89,6 @@ impl Recovery<'_> {
             return None;
         }
 
-        // If only one node serves at a time, another may have taken over between the final reads and the probes.
-        let serving = if self.operations().has_one_server() {
-            NodeSet::EMPTY
-        } else {
-            serving
-        };
         self.finals()
             .omission(serving, |node| run.plan.settings.label(node))
     }
@@ -127,7 +124,12 @@ impl Cluster {
     /// Records where all threads wait, once a part has stalled. Other nodes may be what it is waiting for.
     pub(super) fn capture_threads(&mut self) {
         if can_prove_stall(&self.run)
-            && self.run.recovery.failures().next().is_some()
+            && self
+                .run
+                .recovery
+                .stalls
+                .iter()
+                .any(|it| !matches!(it.work.blame, Blame::Deferred | Blame::Gap(_)))
             && self.recovered.threads.is_empty()
         {
             let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
@@ -135,7 +137,7 @@ impl Cluster {
         }
     }
 
-    /// Hands the stalls over to the judge, and the gaps among them to the evidence.
+    /// Hands the stalls over to the judge, and asks for a worn copy if one could excuse any.
     pub(in crate::server::cluster) fn take_stalls(&mut self) -> Stalls {
         self.capture_threads();
         let (run, nodes) = (&mut self.run, &self.nodes);
@@ -146,22 +148,20 @@ impl Cluster {
         let hung = Vec::from_iter(hung.map(|it| it.nodes));
 
         let mut stalls = std::mem::take(&mut run.recovery.stalls);
-        stalls.retain(|stall| match &stall.work.blame {
+        stalls.retain(|stall| {
             // A hang explains whatever else fails there.
-            _ if stall.work.part != Part::FinalReads
+            let is_explained = stall.work.part != Part::FinalReads
                 && hung
                     .iter()
-                    .any(|it| it.is_empty() || *it == stall.work.nodes) =>
-            {
-                false
-            }
-            Blame::Gap(omission) => {
-                run.evidence.omit(omission.clone());
-                false
-            }
-            Blame::Deferred => stall.is_unfinished(),
-            Blame::Certain | Blame::Possible => true,
+                    .any(|it| it.is_empty() || *it == stall.work.nodes);
+            !is_explained && (stall.work.blame != Blame::Deferred || stall.is_unfinished())
         });
+        if let Some(wear) = Wear::new(&run.recovery, &stalls).filter(|_| can_prove_stall(run)) {
+            copies::write(&run.folder.join(copies::WEAR), &wear);
+        }
+        run.evidence
+            .omissions
+            .extend(run.recovery.omissions.drain(..));
 
         let jumps = run.log.injected().iter().map(|(_, fault)| match fault {
             Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),
@@ -172,7 +172,7 @@ impl Cluster {
         Stalls {
             stalls,
             are_provable: can_prove_stall(run),
-            is_abandoned: run.recovery.is_abandoned,
+            is_abandoned: run.waiting.is_abandoned,
             had_no_faults: matches!(run.plan.nemesis, Selection::None),
             has_own_workload: run.plan.has_own_workload(),
             client_nodes: self.clients.client_nodes(run).into_iter().collect(),

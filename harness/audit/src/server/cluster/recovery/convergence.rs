@@ -10,13 +10,13 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
+use tribunal_engine::recovery::progress::Watch;
+use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
 use tribunal_histories::{History, Kind, NodeId, NodeSet, Process, Value};
 
 use super::Recovery;
 use crate::output::shown;
 use crate::server::judge::history_so_far;
-use crate::server::recovery::progress::Watch;
-use crate::server::recovery::{Blame, Part, Work};
 use crate::world::wait_limit_us;
 
 /// The most witness keys that are read.
@@ -222,7 +222,9 @@ impl Recovery<'_> {
 
         let nodes = self.client_nodes().and(self.members());
         nodes.iter().any(|node| {
-            let drawn = self.draw(node, |it| matches!(it.function, "write" | "append"));
+            let drawn = probes::draw(self, node, |_, it| {
+                matches!(it.function, "write" | "append")
+            });
             let calls = drawn.map(|(thread, call)| match call.key {
                 // A single register has no other key, but this comparison never matches.
                 Value::Nil => (
@@ -241,7 +243,9 @@ impl Recovery<'_> {
                     },
                 ),
             });
-            self.call(calls).iter().any(|it| it.kind == Kind::Ok)
+            self.call(Vec::from_iter(calls))
+                .iter()
+                .any(|it| it.kind == Kind::Ok)
         })
     }
 

@@ -11,6 +11,11 @@ use tribunal_checkers::Answer;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::Call;
+use tribunal_engine::recovery::progress::{Step, Watch};
+use tribunal_engine::recovery::stability::{
+    Approach, Outcome, STABLE_US, Stability, count_results,
+};
+use tribunal_engine::recovery::{Blame, Part, Recoverable, Work};
 use tribunal_histories::{Kind, NodeSet, Value};
 
 use super::{Recovery, patience};
@@ -18,9 +23,6 @@ use crate::Time;
 use crate::config::tables::CheckerTable;
 use crate::server::judge::history_so_far;
 use crate::server::plugins::checker::{Wait, check_eventually};
-use crate::server::recovery::progress::{Step, Watch};
-use crate::server::recovery::stability::{Approach, Outcome, STABLE_US, Stability, count_results};
-use crate::server::recovery::{Blame, Part, Work};
 use crate::world::{given_script, wait_limit_us};
 
 /// The shortest pause between two rounds.

@@ -10,15 +10,15 @@ use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::declarations::defaults::usual_name;
 use tribunal_engine::plan::generator::{Call, Generator};
 use tribunal_engine::plan::model::ModelTraits;
+use tribunal_engine::recovery::finals::{Finals, lagging};
+use tribunal_engine::recovery::progress::Watch;
+use tribunal_engine::recovery::{Ended, Part, Recoverable, Work};
 use tribunal_histories::Value;
 
 use super::Recovery;
 use super::patience::{self, SHORT_WAIT_US};
 use crate::server::plan::Plan;
 use crate::server::plugins::workload::Listing;
-use crate::server::recovery::finals::{Finals, lagging};
-use crate::server::recovery::progress::Watch;
-use crate::server::recovery::{Ended, Part, Work};
 use crate::world::wait_limit_us;
 
 /// Returns whether the final operations also precede the probes.
@@ -53,7 +53,7 @@ impl Recovery<'_> {
         Finals {
             attempts: &self.attempts()[self.finals.clone()],
             declarations: run.plan.declarations(),
-            operations: &run.recovery.operations,
+            record: &run.recovery,
         }
     }
 
@@ -82,7 +82,7 @@ impl Recovery<'_> {
                 .final_calls()
                 .iter()
                 .all(|it| declarations.may_be_repeated(&it.1));
-            if are_repeatable && !self.is_hung() && !self.cluster.run.recovery.is_abandoned {
+            if are_repeatable && !self.is_hung() && !self.cluster.run.waiting.is_abandoned {
                 self.perform(finals);
             }
             // A script that hangs makes its own retries.
@@ -142,7 +142,8 @@ impl Recovery<'_> {
         self.call(
             calls
                 .iter()
-                .flat_map(|call| threads.iter().map(|thread| (*thread, call.clone()))),
+                .flat_map(|call| threads.iter().map(|thread| (*thread, call.clone())))
+                .collect(),
         )
     }
 
@@ -170,9 +171,7 @@ impl Recovery<'_> {
         let plan = &self.cluster.run.plan;
         let declarations = plan.declarations();
         let is_replicated = plan.nodes > 1 && plan.trial.is_none();
-        if !ModelTraits::of(plan.workload.model).accumulates
-            || !is_replicated
-            || self.fresh.is_none()
+        if !ModelTraits::of(plan.workload.model).accumulates || !is_replicated || !plan.has_probes()
         {
             return;
         }
@@ -188,11 +187,8 @@ impl Recovery<'_> {
         let mut updates = self.attempts().to_vec();
         updates.retain(|it| declarations.of(it.call.function).effect == Effect::Update);
 
-        let watch = Watch::new(
-            self.now_us(),
-            wait_limit_us(patience::limit_us(&self.cluster.run)),
-        );
-        self.pursue_if_healthy(watch, |this| {
+        let limit_us = wait_limit_us(patience::limit_us(&self.cluster.run));
+        self.pursue_if_healthy(limit_us, |this| {
             lagging(&this.call_everywhere(&reads), &updates)
         });
     }

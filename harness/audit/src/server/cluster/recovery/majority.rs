@@ -4,27 +4,36 @@
 //! would hide that, because n3 returns with a higher term and forces an election. So a rotation keeps the cut, and the run
 //! fails at the usual limit.
 //!
-//! Not every system promises this. It must have served without the same nodes earlier in the run, and have a leader in
-//! the majority, report the events of a consensus protocol, or state `down_max`. Otherwise the report only says that no run
-//! has shown a failover.
+//! Not every system promises this. A fresh copy must have survived such outages, and the majority must have a leader,
+//! unless the subject states `tolerates` or `down_max`. A correct cluster may wait for the only node that can be elected.
 
 use std::sync::atomic::Ordering;
 
-use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
-use tribunal_histories::NodeSet;
+use tribunal_engine::recovery::outages::Demand;
+use tribunal_engine::recovery::{Blame, Part, Stall, Work, text_of};
+use tribunal_histories::{NodeId, NodeSet};
 
 use super::patience::{LIVELOCK_US, can_prove_stall, is_livelock, limit_us};
 use crate::server::cluster::Cluster;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
-use crate::server::recovery::outages::{Outages, isolated};
-use crate::server::recovery::{Blame, Part, Stall, Work, text_of};
 
 /// The number of updates that each node must fail after the limit. The first may meet a connection that has timed out.
 const LATE_FAILURES_MIN: usize = 2;
 
 /// The time after the limit within which they are expected.
 const GRACE_US: u64 = 120_000_000;
+
+/// Returns the replicas that have no link with a majority, in either direction.
+pub(super) fn isolated(grudge: &Grudge, replicas: NodeSet) -> NodeSet {
+    let is_isolated = |node: &NodeId| {
+        let cut = replicas
+            .iter()
+            .filter(|it| grudge.drops(*node, *it) && grudge.drops(*it, *node));
+        replicas.has_majority_in(cut.collect())
+    };
+    replicas.iter().filter(is_isolated).collect()
+}
 
 impl Cluster {
     /// Returns the nodes that are away, if they are a minority and the others have no fault.
@@ -65,26 +74,10 @@ impl Cluster {
             && tables.bootstrap.is_none()
     }
 
-    fn outages(&self) -> Outages {
-        let run = &self.run;
-        Outages::new(
-            run.log.injected(),
-            &run.recovery.operations.updated,
-            NodeSet::all(run.plan.nodes),
-        )
-    }
-
-    /// Counts a failover, if the faults so far prove one.
-    pub(in crate::server::cluster) fn count_failover(&mut self) {
-        if self.has_fixed_replicas() && self.outages().has_failed_over {
-            self.run.evidence.counts.add(Obligation::Failover, 1);
-        }
-    }
-
     /// Returns the work of the majority, if it must serve now.
     fn work_of_majority(&self) -> Option<Work> {
         let Self { run, nodes, .. } = self;
-        let (plan, tables) = (&run.plan, &run.plan.settings.tables);
+        let plan = &run.plan;
         let is_damaged = nodes.has_crashed()
             || !nodes.with_damaged_data().is_empty()
             || fault_for_operator(run, nodes).is_some();
@@ -94,13 +87,15 @@ impl Cluster {
 
         let replicas = NodeSet::all(plan.nodes);
         let away = self.absent_minority(replicas)?;
-        let was_survived = self
-            .outages()
-            .survived
-            .iter()
-            .any(|it| away.without(it.nodes).is_empty());
+        let outages = plan.outage_plans(replicas).pop()?;
+        let demand = Demand::new(&outages, &run.recovery.baseline);
+        let was_survived = away.len() <= demand.size
+            && demand.needed.len() <= 1
+            && demand.needed.and(away).is_empty();
+
         let has_leader = nodes.leaders(run).iter().any(|it| !away.contains(*it));
-        let promises_failover = nodes.has_protocol_events() || tables.faults.down_max.is_some();
+        let promises_failover =
+            away.len() <= outages.tolerates || outages.has_down_max && demand.needed.is_empty();
         // With slow disks, a correct majority may never finish an election.
         let can_elect = promises_failover && run.profile.timing.rare_work_us == 0;
 
@@ -108,16 +103,8 @@ impl Cluster {
             .then(|| Work::new(Part::Quorum(away), replicas.without(away), Blame::Certain))
     }
 
-    /// Records that the majority of a rotation has stalled. Returns whether the rotation should wait for it.
-    pub(in crate::server::cluster) fn note_stalled_majority(&mut self) -> bool {
-        if self.has_fixed_replicas()
-            && self
-                .absent_minority(NodeSet::all(self.run.plan.nodes))
-                .is_some()
-        {
-            self.run.evidence.counts.add(Obligation::Failover, 0);
-        }
-
+    /// Returns whether a rotation should wait for its majority, which has stalled.
+    pub(in crate::server::cluster) fn awaits_majority(&self) -> bool {
         let run = &self.run;
         let last_fault_us = run.log.injected().last().map_or(0, |it| it.0);
         run.plan.search.shortens
@@ -129,7 +116,7 @@ impl Cluster {
     /// Ends the run if a majority has failed its updates for too long.
     pub(in crate::server::cluster) fn check_majority(&mut self) {
         let run = &self.run;
-        let [first, .., last] = &run.recovery.failed_updates[..] else {
+        let [first, .., last] = &run.waiting.failed_updates[..] else {
             return;
         };
         let is_current = last.faults == run.log.injected().len()
@@ -155,7 +142,7 @@ impl Cluster {
             limit_us(run)
         };
         let late = run
-            .recovery
+            .waiting
             .failed_updates
             .iter()
             .filter(|it| it.at_us >= first.at_us + limit_us);

@@ -1,4 +1,4 @@
-//! Gives fresh work to each part of a cluster after its faults, and waits by the [rule of progress](Watch).
+//! Makes the final operations of a cluster after its faults, and gives it the [exam](tribunal_engine::recovery).
 //!
 //! For example, all faults end at second 10. The final reads at second 11 show whether a register has lost its value.
 //! Then each node gets a write and a compare-and-set, each replica must apply them, and the reads are repeated.
@@ -9,7 +9,6 @@
 //! A script contains only the first final reads. Each run draws the rest anew, so shrinking cannot remove it.
 
 mod background;
-mod cas;
 mod conclusion;
 mod convergence;
 mod eventually;
@@ -17,15 +16,19 @@ mod finals;
 mod followers;
 mod majority;
 pub(super) mod patience;
-mod probes;
+mod system;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::plan::generator::{Call, Generator, scripted, sleep};
+use tribunal_engine::plan::generator::Generator;
+use tribunal_engine::recovery::progress::Watch;
+use tribunal_engine::recovery::{
+    self, Ended, Part, Recoverable, Work, fresh, operations, probes, replicas,
+};
 use tribunal_engine::run::system::drive::{Driven, Driver, End};
-use tribunal_histories::{Kind, NodeId, NodeSet};
+use tribunal_histories::{NodeId, NodeSet};
 use tribunal_virtual_time::threads::ThreadState;
 
 use self::finals::reads_first;
@@ -35,15 +38,10 @@ use crate::embedded;
 use crate::server::ablation::EvidenceSource;
 use crate::server::plugins::checker::Wait;
 use crate::server::plugins::workload::Listing;
-use crate::server::recovery::fresh::SharedFresh;
-use crate::server::recovery::progress::{Step, Watch};
-use crate::server::recovery::{Ended, Part, Work};
+use crate::world::copies::{self, Experiment};
 
 /// The pause before and after the probes, by which their times tell them from other operations.
 const MARGIN_US: u64 = 1_000;
-
-/// The shortest pause after an unknown outcome. Each restarts a client, and burdens the checker.
-const UNKNOWN_PAUSE_US: u64 = 500_000;
 
 /// The results of a recovery, apart from its stalls.
 #[derive(Default)]
@@ -70,13 +68,9 @@ pub(super) struct Recovery<'a> {
     driver: &'a mut Driver,
     stop: &'a dyn Fn() -> bool,
     listing: &'a Listing,
-    /// The source of probes. A run without clients has none, and a Rust test repeats its own operations.
-    fresh: Option<SharedFresh>,
     /// The attempts at the first final operations, as indexes of the operations after the faults.
     finals: Range<usize>,
     probing_us: Range<u64>,
-    /// Counts the probes that any node may get, so that nodes take turns.
-    turn: usize,
     are_clients_done: bool,
 }
 
@@ -85,7 +79,6 @@ impl<'a> Recovery<'a> {
         cluster: &'a mut Cluster,
         driver: &'a mut Driver,
         listing: &'a Listing,
-        fresh: Option<SharedFresh>,
         stop: &'a dyn Fn() -> bool,
     ) -> Self {
         Self {
@@ -93,10 +86,8 @@ impl<'a> Recovery<'a> {
             driver,
             stop,
             listing,
-            fresh,
             finals: 0..0,
             probing_us: 0..0,
-            turn: 0,
             are_clients_done: false,
         }
     }
@@ -131,6 +122,24 @@ impl<'a> Recovery<'a> {
         driven
     }
 
+    /// Makes an experiment on a copy that has had no workload, and writes the result to its folder.
+    pub(super) fn experiment(&mut self, experiment: Experiment) {
+        let run = &self.cluster.run;
+        let (path, plans) = (
+            run.folder.join(copies::RESULT),
+            run.plan.outage_plans(self.members()),
+        );
+        match experiment {
+            Experiment::Fresh(earlier) => {
+                let finals = &self.listing.finals;
+                fresh::examine(self, earlier, &plans, finals, &mut |it| {
+                    copies::write(&path, it)
+                });
+            }
+            Experiment::Worn(wear) => copies::write(&path, &wear.examine(self)),
+        }
+    }
+
     fn probe(&mut self) {
         if !self.can_probe() {
             return;
@@ -138,14 +147,18 @@ impl<'a> Recovery<'a> {
         self.probing_us.start = self.now_us() + MARGIN_US / 2;
         self.pause(MARGIN_US);
 
-        self.probe_operations();
-        self.probe_keys();
-        if !self.needs_operator() {
-            self.probe_cas();
-            self.await_first_entries();
-            self.await_replicas();
-            self.await_workers();
-            self.await_locks();
+        // The end of a short list was reserved for now, and is made in order.
+        let reserved = self.listing.reserved(self.record().ended_before_heal);
+        for node in probes::client_nodes(self).iter().cycle().take(reserved) {
+            probes::call(self, node, |_, _| true);
+        }
+
+        operations::examine(self);
+        let Cluster { run, nodes, .. } = &*self.cluster;
+        if !self.needs_operator() && run.plan.trial.is_none() {
+            let (sets, upgraded) = (run.plan.replica_groups(), nodes.upgraded(run));
+            replicas::examine(self, &sets, upgraded);
+            recovery::background::examine(self);
         }
         self.await_elements();
 
@@ -153,72 +166,24 @@ impl<'a> Recovery<'a> {
         self.pause(MARGIN_US);
     }
 
-    /// Repeats a round until it leaves no work, or until the rest has stalled. Returns whether all work was done.
-    fn pursue(&mut self, mut watch: Watch, mut round: impl FnMut(&mut Self) -> Vec<Work>) -> bool {
-        while self.is_running() {
-            let (began_us, first) = (self.now_us(), self.attempts().len());
-            let pending = round(self);
-            if !self.is_running() {
-                break;
-            }
-
-            if pending
-                .iter()
-                .all(|it| patience::is_livelock(&self.cluster.run, &self.cluster.nodes, it))
-            {
-                watch.shorten(self.now_us(), patience::LIVELOCK_US);
-            }
-            match watch.observe(began_us, self.now_us(), &pending) {
-                Step::End(stalls) => {
-                    let is_done = stalls.is_empty();
-                    self.cluster.run.recovery.stalls.extend(stalls);
-                    self.cluster.capture_threads();
-                    return is_done;
-                }
-                Step::Wait { left_us: 1.., .. } if self.should_give_up() => break,
-                Step::Wait { pause_us, .. } => {
-                    let has_unknown = self.attempts()[first..]
-                        .iter()
-                        .any(|it| it.kind == Kind::Info);
-                    self.pause(pause_us.max(if has_unknown { UNKNOWN_PAUSE_US } else { 0 }));
-                }
-            }
-        }
-        false
+    /// Repeats a round until it leaves no work, or until the rest has stalled.
+    fn pursue(&mut self, watch: Watch, round: impl FnMut(&mut Self) -> Vec<Work>) {
+        let stalls = watch.follow(self, Self::is_running, round);
+        self.report(stalls.unwrap_or_default());
     }
 
-    /// Begins a wait with the usual limit.
-    fn watch(&self) -> Watch {
-        Watch::new(self.now_us(), self.limit_us())
-    }
-
-    fn limit_us(&self) -> u64 {
-        if self.needs_operator() {
-            0
-        } else {
-            patience::limit_us(&self.cluster.run)
-        }
+    /// Like [`pursue`](Self::pursue), but ends as soon as the cluster has crashed or hangs.
+    fn pursue_if_healthy(&mut self, limit_us: u64, round: impl FnMut(&mut Self) -> Vec<Work>) {
+        let stalls = Watch::new(self.now_us(), limit_us).follow(self, Self::can_probe, round);
+        self.report(stalls.unwrap_or_default());
     }
 
     fn needs_operator(&self) -> bool {
         fault_for_operator(&self.cluster.run, &self.cluster.nodes).is_some()
     }
 
-    fn should_give_up(&mut self) -> bool {
-        patience::should_give_up(&mut self.cluster.run, &mut self.cluster.nodes)
-    }
-
     fn is_running(&self) -> bool {
         *self.driver.end() == End::Complete && self.cluster.run.failure.is_none()
-    }
-
-    /// Returns whether further work could show anything. After a crash or a hang, it would only fail too.
-    fn can_probe(&self) -> bool {
-        let Cluster { run, nodes, .. } = &*self.cluster;
-        let is_down = |it: &Work| {
-            it.nodes.is_empty() && matches!(it.part, Part::FinalReads | Part::Operation(_))
-        };
-        self.is_running() && !patience::is_over(run, nodes) && !run.recovery.failures().any(is_down)
     }
 
     /// Returns whether some node answers no final read.
@@ -230,27 +195,12 @@ impl<'a> Recovery<'a> {
             .any(|it| it.part == Part::FinalReads)
     }
 
-    /// Returns the nodes that must work, and that have not stalled yet.
-    fn members(&self) -> NodeSet {
-        let Cluster { run, nodes, .. } = &*self.cluster;
-        let running =
-            NodeSet::from_iter(nodes.iter().filter(|it| !it.has_completed).map(|it| it.id));
-        let stalled = run.recovery.failures().flat_map(|it| it.nodes.iter());
-        running
-            .without(run.membership.outside())
-            .without(stalled.collect())
-    }
-
     fn client_nodes(&self) -> NodeSet {
         self.cluster
             .clients
             .client_nodes(&self.cluster.run)
             .into_iter()
             .collect()
-    }
-
-    fn now_us(&self) -> u64 {
-        self.cluster.run.now_us()
     }
 
     /// Returns when the system got its last work: at the end of the faults, or of the probes.
@@ -264,26 +214,11 @@ impl<'a> Recovery<'a> {
 
     /// Runs a generator until its last operation has ended. Returns the outcomes.
     fn perform(&mut self, mut operations: Box<dyn Generator>) -> Vec<Ended> {
-        if let Some(fresh) = &self.fresh {
-            operations = fresh.follow(operations, false);
+        if let Some(calls) = &self.record().calls {
+            operations = calls.follow(operations, false);
         }
         let first = self.attempts().len();
         self.driver.resume(self.cluster, operations, self.stop);
         self.attempts()[first..].to_vec()
-    }
-
-    /// Makes calls on their threads, as many at a time as possible.
-    fn call(&mut self, calls: impl IntoIterator<Item = (usize, Call)>) -> Vec<Ended> {
-        self.perform(scripted(
-            calls.into_iter().map(|(thread, call)| (0, thread, call)),
-        ))
-    }
-
-    fn pause(&mut self, duration_us: u64) {
-        if self.are_clients_done {
-            self.idle_until(self.now_us() + duration_us);
-        } else {
-            self.perform(sleep(duration_us));
-        }
     }
 }

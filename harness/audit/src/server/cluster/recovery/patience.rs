@@ -5,13 +5,13 @@ use std::sync::{Arc, LazyLock};
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::{Context, Generator, Next, Update};
+use tribunal_engine::recovery::{Blame, Part, Work};
 
 use crate::Time;
 use crate::server::cluster::context::RunContext;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
 use crate::server::cluster::nodes::Nodes;
 use crate::server::judge::is_violated_so_far;
-use crate::server::recovery::{Blame, Part, Work};
 
 /// Time limit for a recovery if the file sets none, and a stall would prove nothing.
 pub(super) const SHORT_WAIT_US: u64 = 15_000_000;
@@ -46,6 +46,8 @@ pub(super) fn is_livelock(run: &RunContext, nodes: &Nodes, work: &Work) -> bool 
     let settings = &run.plan.settings;
     let since_us = run.now_us().saturating_sub(LIVELOCK_US);
     matches!(work.part, Part::Replica(_) | Part::Quorum(_))
+        && !run.is_copy
+        && !work.nodes.is_empty()
         && settings.declared_recovery_us().is_none()
         && settings.tables.faults.timers_ms.is_empty()
         && work
@@ -56,24 +58,24 @@ pub(super) fn is_livelock(run: &RunContext, nodes: &Nodes, work: &Work) -> bool 
 
 /// Returns whether a violation has ended the run, so that only its final reads are left.
 pub(super) fn is_over(run: &RunContext, nodes: &Nodes) -> bool {
-    run.recovery.is_abandoned || nodes.has_crashed() || run.is_over.load(Ordering::Relaxed)
+    run.waiting.is_abandoned || nodes.has_crashed() || run.is_over.load(Ordering::Relaxed)
 }
 
 /// Returns whether a wait should end, because the run is invalid anyway. A failure that may be accepted does not count.
 pub(crate) fn should_give_up(run: &mut RunContext, nodes: &mut Nodes) -> bool {
     let healed_us = run.recovery.healed_us.or(run.membership.roster.healed_us);
     let is_due = healed_us.is_some_and(|it| run.now_us() >= it + CHECK_AFTER_US);
-    if !is_due || run.plan.has_accepted_failures || run.plan.trial.is_some() {
+    if !is_due || run.is_copy || run.plan.has_accepted_failures || run.plan.trial.is_some() {
         return false;
     }
 
     let mut stalls = run.recovery.stalls.iter();
     let has_stalled = stalls.any(|it| it.work.blame == Blame::Certain && it.limit_us.is_some());
-    run.recovery.is_abandoned |= is_over(run, nodes)
+    run.waiting.is_abandoned |= is_over(run, nodes)
         || has_stalled && can_prove_stall(run) && fault_for_operator(run, nodes).is_none()
-        || !std::mem::replace(&mut run.recovery.was_checked, true)
+        || !std::mem::replace(&mut run.waiting.was_checked, true)
             && is_violated_so_far(&run.plan, run.log.events(), &nodes.lines(run));
-    run.recovery.is_abandoned
+    run.waiting.is_abandoned
 }
 
 /// Ends the final operations early if they take long, and the run was invalid before them. At a node that hangs, their

@@ -427,7 +427,6 @@ impl Args {
                 },
                 without_evidence: self.without_evidence,
                 has_accepted_failures: self.has_accepted_failures,
-                first: Default::default(),
                 accepts_stale_reads: self.load.accepts_stale_reads,
                 omissions,
                 trial: None,

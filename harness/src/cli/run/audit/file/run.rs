@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::Value as Json;
-use tribunal_audit::server::{IMPLICIT_PROPERTIES, Plan, inside};
+use tribunal_audit::server::{IMPLICIT_PROPERTIES, InRealTime, Plan, inside};
 use tribunal_audit::world::{FirstRun, InnerRun, as_search, in_virtual_time, limit_jobs};
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
@@ -107,7 +107,7 @@ impl Args {
         let mut session =
             SweepCommand::begin_in(directory, &self.answer, name, regressions, resolved)?;
         let folder = session.directory().join(NODES);
-        let mut plans = self.plans(&audit, &clock, &folder)?;
+        let plans = self.plans(&audit, &clock, &folder)?;
         let what = self.described(&plans, &clock);
         let mut options = self.sweep(&audit, &corpus, &clock)?;
         if clock == Clock::Virtual {
@@ -132,6 +132,7 @@ impl Args {
             return session.run(&erased(&worlds), &what, &self.seeds, &options);
         }
 
+        let mut plans = Vec::from_iter(plans.into_iter().map(InRealTime::new));
         plans[0]
             .start_first(options.seeds.start, &interrupted)
             .map_err(Failure::unavailable)?;

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::MemberChange;
+use tribunal_engine::recovery::progress::{Step, Watch};
+use tribunal_engine::recovery::{Blame, Part, Stall, Work};
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::requests::LOG;
@@ -20,8 +22,6 @@ use crate::server::cluster::faults::bootstrap::fault_for_operator;
 use crate::server::cluster::faults::tolerance::possible_change;
 use crate::server::cluster::nodes::Nodes;
 use crate::server::cluster::recovery::patience;
-use crate::server::recovery::progress::{Step, Watch};
-use crate::server::recovery::{Blame, Part, Stall, Work};
 use crate::server::violations::{MEMBERS, Violation};
 
 /// The time for which a wait repeats its requests without further pauses.
@@ -215,10 +215,6 @@ impl Operator {
 
         // Added members must serve like those that already have.
         clients.move_to_members(run, nodes);
-        let served = &mut run.recovery.operations.served;
-        if !served.is_empty() {
-            *served = served.or(run.membership.added);
-        }
 
         run.membership.is_final = true;
         self.lists = Lists::default();
@@ -251,8 +247,7 @@ impl Operator {
                 break;
             }
             let roster = &run.membership.roster;
-            if roster.members != members || !roster.changes.is_empty() || run.recovery.is_abandoned
-            {
+            if roster.members != members || !roster.changes.is_empty() || run.waiting.is_abandoned {
                 break;
             }
 

@@ -3,14 +3,17 @@
 //! For example, n1 has applied entry 267 after the probes, and n3 entry 213. n3 must reach 267. Clients add an entry in
 //! each round, because a follower may learn of a commit only with the next one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_checkers::properties::events::{LAG_MAX, ReplicaPosition};
-use tribunal_engine::judge::evidence::Omission;
 use tribunal_histories::NodeSet;
 
-use super::{Blame, Part, Work};
-use crate::output::shown;
+use super::probes;
+use super::progress::require;
+use super::system::Recoverable;
+use super::work::{Blame, Part, Work};
+use crate::judge::evidence::Omission;
+use crate::util::text::shown;
 
 /// The number of rounds in which a log must grow to show that its events are neither buffered nor batched.
 const ADVANCES_MIN: u32 = 3;
@@ -26,21 +29,61 @@ struct Log {
 }
 
 #[derive(Debug)]
-pub(crate) struct Replicas {
+pub struct Replicas {
     /// The nodes that must keep up.
     members: NodeSet,
     /// The nodes whose new version may report other events.
     upgraded: NodeSet,
-    /// The groups whose followers reported entries before the first fault. `None` if there was no fault.
-    replicated: Option<BTreeSet<Option<String>>>,
+    /// False if perhaps only leaders report entries.
+    followers_report: bool,
     logs: BTreeMap<LogId, Log>,
 }
 
-/// Returns the groups in which several nodes have reported entries.
-pub(crate) fn replicated_groups(positions: &[ReplicaPosition]) -> BTreeSet<Option<String>> {
-    let mut seen = BTreeSet::new();
-    let repeated = positions.iter().filter(|it| !seen.insert(&it.group));
-    repeated.map(|it| it.group.clone()).collect()
+/// Waits until each replica has reached the newest entry. The nodes of each of the `sets` run the same program.
+pub fn examine(system: &mut dyn Recoverable, sets: &[NodeSet], upgraded: NodeSet) {
+    let record = system.record();
+    let (reporting, members) = (record.baseline.reporting, system.members());
+    let mut replicas = Replicas::new(
+        members,
+        upgraded,
+        reporting.len() > 1 || record.first_fault_us.is_none(),
+    );
+
+    let mut rounds = 0;
+    require(system, |system| {
+        let mut positions = system.replicas();
+        for set in sets
+            .iter()
+            .map(|it| it.and(members))
+            .filter(|it| it.without(reporting).is_empty())
+        {
+            add_silent(&mut positions, set.without(upgraded));
+        }
+
+        let pending = replicas.pending(&positions);
+        rounds += 1;
+        if rounds > 1 && !pending.is_empty() {
+            probes::update(system);
+        }
+        pending
+    });
+}
+
+/// Puts the replicas that have reported nothing at the beginning of their peers' log.
+fn add_silent(positions: &mut Vec<ReplicaPosition>, replicas: NodeSet) {
+    if let Some(peer) = positions
+        .iter()
+        .find(|it| replicas.contains(it.node))
+        .cloned()
+    {
+        let silent = replicas.without(positions.iter().map(|it| it.node).collect());
+        positions.extend(silent.iter().map(|node| ReplicaPosition {
+            node,
+            entry: (0, 0),
+            time: 0,
+            ..peer.clone()
+        }));
+    }
 }
 
 fn log_of(position: &ReplicaPosition) -> LogId {
@@ -48,26 +91,22 @@ fn log_of(position: &ReplicaPosition) -> LogId {
 }
 
 impl Replicas {
-    pub(crate) fn new(
-        members: NodeSet,
-        upgraded: NodeSet,
-        replicated: Option<BTreeSet<Option<String>>>,
-    ) -> Self {
+    pub fn new(members: NodeSet, upgraded: NodeSet, followers_report: bool) -> Self {
         Self {
             members,
             upgraded,
-            replicated,
+            followers_report,
             logs: BTreeMap::new(),
         }
     }
 
     /// Returns whether any log has grown since the first round.
-    pub(crate) fn have_advanced(&self) -> bool {
+    pub fn have_advanced(&self) -> bool {
         self.logs.values().any(|it| it.advances > 0)
     }
 
     /// Takes the positions after a round, and lists the replicas that have not reached the newest entry of the first.
-    pub(crate) fn pending(&mut self, positions: &[ReplicaPosition]) -> Vec<Work> {
+    pub fn pending(&mut self, positions: &[ReplicaPosition]) -> Vec<Work> {
         let is_first_round = self.logs.is_empty();
         let mut by_log: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for position in positions.iter().filter(|it| self.members.contains(it.node)) {
@@ -98,11 +137,7 @@ impl Replicas {
 
     /// Returns the work of a replica. `has_current_follower` is true if another follower has kept up.
     fn work(&self, replica: &ReplicaPosition, log: &Log, has_current_follower: bool) -> Work {
-        let followers_report = has_current_follower
-            || self
-                .replicated
-                .as_ref()
-                .is_none_or(|it| it.contains(&replica.group));
+        let followers_report = has_current_follower || self.followers_report;
         let is_growing = log.advances >= ADVANCES_MIN;
         let blame = if is_growing || lag(replica, log) > LAG_MAX {
             Blame::certain_if(

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use tribunal_histories::Value;
 
 /// The default of `stable_ms`, in microseconds.
-pub(crate) const STABLE_US: u64 = 10_000_000;
+pub const STABLE_US: u64 = 10_000_000;
 
 /// The number of failing rounds in a row that make a lapse. A single one may have caught work in flight.
 const LAPSE_ROUNDS: u32 = 2;
@@ -18,7 +18,7 @@ const OBJECTIONS_MAX: usize = 16;
 
 /// The way in which the wait for a checker that has held ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     Held,
     Lapsed,
     /// It held for the default time, and then failed because results disappeared.
@@ -27,11 +27,11 @@ pub(crate) enum Outcome {
 
 /// A checker that has held once.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stability {
-    pub(crate) since_us: u64,
-    pub(crate) until_us: u64,
+pub struct Stability {
+    pub since_us: u64,
+    pub until_us: u64,
     /// The time from which results may expire, unless the subject says how long they must stay.
-    pub(crate) expiry_us: Option<u64>,
+    pub expiry_us: Option<u64>,
     /// The last round in which it held, and the number of results then.
     held_us: u64,
     results: usize,
@@ -39,7 +39,7 @@ pub(crate) struct Stability {
 }
 
 impl Stability {
-    pub(crate) fn new(since_us: u64, until_us: u64, expiry_us: Option<u64>) -> Self {
+    pub fn new(since_us: u64, until_us: u64, expiry_us: Option<u64>) -> Self {
         Self {
             since_us,
             until_us,
@@ -51,12 +51,7 @@ impl Stability {
     }
 
     /// Takes a round that began at this time, and read this many results.
-    pub(crate) fn observe(
-        &mut self,
-        began_us: u64,
-        holds: bool,
-        results: usize,
-    ) -> Option<Outcome> {
+    pub fn observe(&mut self, began_us: u64, holds: bool, results: usize) -> Option<Outcome> {
         let is_last = began_us >= self.until_us;
         if holds {
             (self.held_us, self.results, self.failures) = (began_us, results, 0);
@@ -75,27 +70,27 @@ impl Stability {
 
 /// The signs that a checker which does not hold yet is getting closer.
 #[derive(Debug, Default)]
-pub(crate) struct Approach {
+pub struct Approach {
     objections: BTreeSet<String>,
     results: usize,
 }
 
 impl Approach {
     /// Takes the objection to a round whose reads differ from the last, and the number of their results.
-    pub(crate) fn observe(&mut self, objection: &str, results: usize) {
+    pub fn observe(&mut self, objection: &str, results: usize) {
         if self.objections.len() < OBJECTIONS_MAX {
             self.objections.insert(objection.to_owned());
         }
         self.results = self.results.max(results);
     }
 
-    pub(crate) fn done(&self) -> (u64, u64) {
+    pub fn done(&self) -> (u64, u64) {
         (self.results as u64, self.objections.len() as u64)
     }
 }
 
 /// Counts the different numbers and strings in the result of a read.
-pub(crate) fn count_results(value: &Value) -> usize {
+pub fn count_results(value: &Value) -> usize {
     let (mut scalars, mut left) = (BTreeSet::new(), vec![value]);
     while let Some(value) = left.pop() {
         match value {

@@ -1,15 +1,17 @@
 //! The parts of a system that must recover, and the work that each has left.
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::investigate::regression::at_one_node;
-use tribunal_engine::judge::evidence::Omission;
 use tribunal_histories::{NodeSet, Value};
 
-use crate::output::shown;
+use crate::investigate::regression::at_one_node;
+use crate::judge::evidence::Omission;
+use crate::plan::generator::Call;
+use crate::plan::script::ScriptedOperation;
+use crate::util::text::shown;
 
 /// A part that must work again after the faults. Its strings are fit for a report.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Part {
+pub enum Part {
     /// All final operations of some nodes.
     FinalReads,
     /// One final operation, such as `read y`.
@@ -38,7 +40,7 @@ pub(crate) enum Part {
 
 impl Part {
     /// Returns the predicate of a sentence about the nodes at which it has stalled.
-    pub(crate) fn failure(&self) -> String {
+    pub fn failure(&self) -> String {
         match self {
             Self::FinalReads => "failed every final read".to_owned(),
             Self::FinalOperation(name) | Self::Operation(name) => format!("completed no `{name}`"),
@@ -79,8 +81,8 @@ impl Part {
 }
 
 /// The consequence if some work is never done.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Blame {
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Blame {
     /// A healthy system would have done it, so the run is invalid.
     Certain,
     /// The part worked before, but the cause may be harmless. The run is unknown, and no waiver changes that.
@@ -89,10 +91,58 @@ pub(crate) enum Blame {
     Gap(Omission),
     /// Another check judges it.
     Deferred,
+    /// It is excused if a [worn copy](super::worn) has stopped too.
+    UnlessWorn {
+        question: Question,
+        otherwise: Box<Self>,
+    },
+}
+
+/// The question whether something still works at an age, if there are no faults.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Question {
+    pub(super) age_us: u64,
+    pub(super) topic: Topic,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) enum Topic {
+    /// Some refused calls of one kind, and the number of nodes that should accept them.
+    Calls {
+        calls: Vec<ScriptedOperation>,
+        nodes: usize,
+    },
+    Lock(Lock),
+}
+
+/// One key of an `exclusive` property.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Lock {
+    pub property: String,
+    pub key: String,
+}
+
+/// Returns a call in a form that can be serialized.
+pub(super) fn stored(at_us: u64, thread: usize, call: &Call) -> ScriptedOperation {
+    ScriptedOperation {
+        at_us,
+        thread,
+        function: call.function.to_owned(),
+        key: call.key.clone(),
+        value: call.value.clone(),
+        is_last: false,
+    }
 }
 
 impl Blame {
-    pub(crate) fn certain_if(is_certain: bool) -> Self {
+    pub(super) fn unless_worn(self, question: Question) -> Self {
+        Self::UnlessWorn {
+            question,
+            otherwise: self.into(),
+        }
+    }
+
+    pub fn certain_if(is_certain: bool) -> Self {
         if is_certain {
             Self::Certain
         } else {
@@ -102,22 +152,22 @@ impl Blame {
 }
 
 /// The work that a part has left.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Work {
-    pub(crate) part: Part,
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Work {
+    pub part: Part,
     /// Empty if the part belongs to the whole cluster.
-    pub(crate) nodes: NodeSet,
-    pub(crate) blame: Blame,
+    pub nodes: NodeSet,
+    pub blame: Blame,
     /// A measure that grows whenever the part makes progress, such as a term and an index.
-    pub(crate) done: (u64, u64),
+    pub done: (u64, u64),
     /// Its last error, or its state.
-    pub(crate) detail: Option<String>,
+    pub detail: Option<String>,
     /// The last time at which it is known to have worked.
-    pub(crate) worked_us: Option<u64>,
+    pub worked_us: Option<u64>,
 }
 
 impl Work {
-    pub(crate) fn new(part: Part, nodes: NodeSet, blame: Blame) -> Self {
+    pub fn new(part: Part, nodes: NodeSet, blame: Blame) -> Self {
         Self {
             part,
             nodes,
@@ -129,7 +179,7 @@ impl Work {
     }
 
     /// Returns the signature of its failure. Accepting one node that stops serving must not excuse the whole cluster.
-    pub(crate) fn signature(&self) -> Option<String> {
+    pub fn signature(&self) -> Option<String> {
         let signature = self.part.signature();
         if matches!(self.part, Part::FinalReads | Part::Operation(_)) && !self.nodes.is_empty() {
             return Some(at_one_node(&signature.unwrap_or_default()));
@@ -138,7 +188,7 @@ impl Work {
     }
 
     /// Ends the wait for it early, because the workload has no operation left for another round.
-    pub(crate) fn cut_short(self) -> Stall {
+    pub fn cut_short(self) -> Stall {
         Stall {
             work: self,
             since_us: 0,
@@ -148,27 +198,40 @@ impl Work {
 }
 
 /// Work that was still undone when its wait ended.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Stall {
-    pub(crate) work: Work,
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Stall {
+    pub work: Work,
     /// The time of its last progress, or else the beginning of the wait.
-    pub(crate) since_us: u64,
+    pub since_us: u64,
     /// The limit for which it made no progress. `None` if the wait ended before that.
-    pub(crate) limit_us: Option<u64>,
+    pub limit_us: Option<u64>,
 }
 
 impl Stall {
     /// Returns whether the part was still making progress when the run could wait no longer.
-    pub(crate) fn is_unfinished(&self) -> bool {
+    pub fn is_unfinished(&self) -> bool {
         self.limit_us.is_none() && self.work.done > (0, 0)
     }
 }
 
 /// Returns a key or an error as a part of a sentence.
-pub(crate) fn text_of(value: &Value) -> String {
+pub fn text_of(value: &Value) -> String {
     match value.as_name() {
         Some(text) => shown(text),
         None if value.is_nil() => "no reason given".to_owned(),
         None => shown(&value.to_string()),
     }
+}
+
+/// Picks the most telling of several nodes' failures. Followers all say the same, so the rarest error is the leader's.
+pub(super) fn with_rarest_error<'a, T>(
+    failures: impl Iterator<Item = &'a T> + Clone,
+    error: fn(&T) -> &Value,
+) -> Option<&'a T> {
+    failures.clone().min_by_key(|one| {
+        failures
+            .clone()
+            .filter(|it| error(it) == error(one))
+            .count()
+    })
 }

@@ -5,22 +5,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
-use tribunal_engine::plan::declarations::{Declarations, Effect};
-use tribunal_engine::plan::generator::Call;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
-use super::operations::Operations;
-use super::work::text_of;
-use super::{Blame, Ended, Part, Work};
-use crate::output::shown;
+use super::baseline::Quota;
+use super::record::Record;
+use super::work::{Blame, Part, Work, text_of, with_rarest_error};
+use super::workload::{Ended, Reply};
+use crate::judge::evidence::Omission;
+use crate::plan::declarations::defaults::{CRASH, usual_name};
+use crate::plan::declarations::{Declarations, Effect};
+use crate::plan::generator::Call;
+use crate::util::text::shown;
 
 /// All attempts at the final operations so far.
-pub(crate) struct Finals<'a> {
-    pub(crate) attempts: &'a [Ended],
-    pub(crate) declarations: Declarations,
-    pub(crate) operations: &'a Operations,
+pub struct Finals<'a> {
+    pub attempts: &'a [Ended],
+    pub declarations: Declarations,
+    pub record: &'a Record,
 }
 
 impl Finals<'_> {
@@ -62,12 +63,9 @@ impl Finals<'_> {
     }
 
     /// Lists the remaining work, each with the call that all nodes should get next.
-    pub(crate) fn pending(&self) -> Vec<(Call, Work)> {
+    pub fn pending(&self) -> Vec<(Call, Work)> {
         let is_repeatable = |it: &&Ended| self.declarations.may_be_repeated(&it.call);
-        let (Some(first), false) = (
-            self.all().find(is_repeatable),
-            self.operations.served.is_empty(),
-        ) else {
+        let (Some(first), true) = (self.all().find(is_repeatable), self.record.has_served()) else {
             return Vec::new();
         };
         let request = &self
@@ -85,21 +83,35 @@ impl Finals<'_> {
                 .collect(),
         );
         if silent == asked {
+            let may_have_moved = self.record.workload.lacks_clients
+                && !self.quota(request, asked.len()).is_all
+                && self.all().any(|it| it.reply() == Reply::Refused);
             let work = Work {
                 nodes: NodeSet::EMPTY,
+                blame: Blame::certain_if(!may_have_moved),
                 ..self.work_of_nodes(asked)
             };
             return vec![(request.clone(), work)];
         }
 
-        let missing = silent
-            .iter()
-            .filter(|node| self.is_expected(request, *node));
-        let of_nodes = missing.map(|node| (request.clone(), self.work_of_nodes(NodeSet::of(node))));
+        let quota = self.quota(request, asked.len());
+        let missing = match quota.is_all {
+            _ if asked.without(silent).len() >= quota.nodes => Vec::new(),
+            true => silent
+                .iter()
+                .map(|it| self.work_of_nodes(NodeSet::of(it)))
+                .collect(),
+            false => vec![Work {
+                blame: Blame::Possible,
+                ..self.work_of_nodes(silent)
+            }],
+        };
+        let of_nodes = missing.into_iter().map(|it| (request.clone(), it));
+
         let mut unanswered = self.unanswered();
         unanswered.retain(|_, it| is_repeatable(it) && !self.is_response(it));
         let of_calls = unanswered.into_iter().map(|(name, last)| {
-            let blame = if self.operations.has_worked(&last.call) {
+            let blame = if self.record.has_worked(&last.call) {
                 Blame::Certain
             } else {
                 Blame::Deferred
@@ -108,7 +120,7 @@ impl Finals<'_> {
             (
                 last.call.clone(),
                 Work {
-                    detail: Some(text_of(&last.value)),
+                    detail: self.error(|it| it.call == last.call),
                     ..work
                 },
             )
@@ -116,35 +128,35 @@ impl Finals<'_> {
         of_nodes.chain(of_calls).collect()
     }
 
-    /// Returns whether a node must answer a request, because it is no standby.
-    fn is_expected(&self, request: &Call, node: NodeId) -> bool {
-        let same = self.all().filter(|it| it.call == *request);
-        let last_outcomes = BTreeMap::from_iter(same.map(|it| (it.node, it.kind)));
-        let has_peers = last_outcomes.values().filter(|it| **it == Kind::Ok).count() > 1;
+    /// Returns how many of the asked nodes must answer a request. One that is only ever final counts like the kind that the
+    /// fewest nodes serve.
+    fn quota(&self, request: &Call, asked: usize) -> Quota {
+        let baseline = &self.record.baseline;
+        let counts = baseline.of(self.record.workload.kind_of(request));
+        let counts = counts.or_else(|| baseline.kinds.iter().min_by_key(|it| it.serving));
+        baseline.serving_quota(counts.map_or("", |it| &it.kind), None, asked)
+    }
 
-        self.operations
-            .sharing(self.operations.kind_of(request))
-            .contains(node)
-            || has_peers && self.operations.served.contains(node)
+    /// Returns the most telling of the nodes' last errors among some attempts.
+    fn error(&self, is_wanted: impl Fn(&Ended) -> bool) -> Option<String> {
+        let last = BTreeMap::from_iter(
+            self.all()
+                .filter(|it| is_wanted(it))
+                .map(|it| (it.node, it)),
+        );
+        with_rarest_error(last.values().copied(), |it| &it.value).map(|it| text_of(&it.value))
     }
 
     fn work_of_nodes(&self, nodes: NodeSet) -> Work {
-        let last_error = self
-            .all()
-            .rfind(|it| nodes.contains(it.node) && !it.is_timeout);
         Work {
-            detail: last_error.map(|it| text_of(&it.value)),
-            worked_us: self.operations.worked_us(nodes),
+            detail: self.error(|it| nodes.contains(it.node) && !it.is_timeout),
+            worked_us: self.record.served_us(nodes).filter(|it| *it > 0),
             ..Work::new(Part::FinalReads, nodes, Blame::Certain)
         }
     }
 
     /// Names a final operation that no client got an answer to, or a node that is `serving` but answered none of them.
-    pub(crate) fn omission(
-        &self,
-        serving: NodeSet,
-        label: impl Fn(NodeId) -> String,
-    ) -> Option<Omission> {
+    pub fn omission(&self, serving: NodeSet, label: impl Fn(NodeId) -> String) -> Option<Omission> {
         let answering = NodeSet::from_iter(
             self.all()
                 .filter(|it| it.kind == Kind::Ok)
@@ -159,9 +171,10 @@ impl Finals<'_> {
             });
         }
 
-        let failed = self
-            .all()
-            .find(|it| serving.without(answering).contains(it.node))?;
+        let failed = self.all().find(|it| {
+            serving.without(answering).contains(it.node)
+                && self.quota(&it.call, serving.len()).is_all
+        })?;
         let operation = format!("{} at {}", self.name(&failed.call), label(failed.node));
         Some(Omission::FinalOperationFailed {
             operation,
@@ -172,7 +185,7 @@ impl Finals<'_> {
 }
 
 /// Lists the nodes whose `reads` lack what another has, or what one of the `updates` after the faults has added.
-pub(crate) fn lagging(reads: &[Ended], updates: &[Ended]) -> Vec<Work> {
+pub fn lagging(reads: &[Ended], updates: &[Ended]) -> Vec<Work> {
     let succeeded = |it: &&Ended| it.kind == Kind::Ok;
     let mut elements: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for update in updates.iter().filter(succeeded) {

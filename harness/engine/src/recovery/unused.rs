@@ -6,15 +6,16 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tribunal_engine::plan::declarations::{Declarations, Effect, is_read_step};
-use tribunal_engine::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 use tribunal_histories::{Kind, Value};
+
+use crate::plan::declarations::{Declarations, Effect, is_read_step};
+use crate::plan::generator::{Call, Context, Generator, Invocation, Next, Update};
 
 /// The most unused operations that are drawn in a row to find a suitable one.
 const DRAWS_MAX: usize = 2_000;
 
 #[derive(Clone)]
-pub(crate) struct Fresh {
+struct Source {
     declarations: Declarations,
     operations: Box<dyn Generator>,
     is_own: bool,
@@ -23,7 +24,7 @@ pub(crate) struct Fresh {
     used: BTreeMap<Value, usize>,
 }
 
-impl Fresh {
+impl Source {
     /// Returns the parts of a call that may have to be unique.
     fn values(&self, call: &Call) -> Vec<Value> {
         if self.is_own {
@@ -65,7 +66,7 @@ impl Fresh {
     }
 
     /// Returns the next suitable operation, and drops those before it. If there is none, nothing is dropped.
-    pub(crate) fn find(
+    fn find(
         &mut self,
         context: &mut Context,
         is_suitable: impl Fn(&Invocation) -> bool,
@@ -90,16 +91,12 @@ impl Fresh {
 }
 
 #[derive(Clone)]
-pub(crate) struct SharedFresh(Arc<Mutex<Fresh>>);
+pub struct UnusedCalls(Arc<Mutex<Source>>);
 
-impl SharedFresh {
+impl UnusedCalls {
     /// `operations` is the workload's generator in its initial state, without a pace or a limit.
-    pub(crate) fn new(
-        operations: Box<dyn Generator>,
-        declarations: Declarations,
-        is_own: bool,
-    ) -> Self {
-        Self(Arc::new(Mutex::new(Fresh {
+    pub fn new(operations: Box<dyn Generator>, declarations: Declarations, is_own: bool) -> Self {
+        Self(Arc::new(Mutex::new(Source {
             declarations,
             operations,
             is_own,
@@ -107,18 +104,39 @@ impl SharedFresh {
         })))
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Fresh> {
+    fn lock(&self) -> MutexGuard<'_, Source> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Follows the operations of a generator. With `uses_values`, they come from the same workload as the fresh ones.
-    pub(crate) fn follow(
+    pub(super) fn find(
         &self,
-        inner: Box<dyn Generator>,
-        uses_values: bool,
-    ) -> Box<dyn Generator> {
+        context: &mut Context,
+        is_suitable: impl Fn(&Invocation) -> bool,
+    ) -> Option<Invocation> {
+        self.lock().find(context, is_suitable)
+    }
+
+    /// Lists the next calls of the generator, without using them.
+    pub(super) fn peek(&self, context: &mut Context, count: usize) -> Vec<Call> {
+        let mut operations = self.lock().operations.clone();
+        let calls = (0..count).map_while(|_| match operations.op(context) {
+            Next::Operation(invocation) => Some(invocation.call),
+            _ => None,
+        });
+        calls.collect()
+    }
+
+    pub(super) fn mark_used(&self, call: &Call) {
+        let mut source = self.lock();
+        for value in source.values(call) {
+            *source.used.entry(value).or_default() += 1;
+        }
+    }
+
+    /// Follows the operations of a generator. With `uses_values`, they come from the same workload as the unused ones.
+    pub fn follow(&self, inner: Box<dyn Generator>, uses_values: bool) -> Box<dyn Generator> {
         Box::new(Followed {
-            fresh: self.clone(),
+            unused: self.clone(),
             inner,
             uses_values,
         })
@@ -127,7 +145,7 @@ impl SharedFresh {
 
 #[derive(Clone)]
 struct Followed {
-    fresh: SharedFresh,
+    unused: UnusedCalls,
     inner: Box<dyn Generator>,
     uses_values: bool,
 }
@@ -140,19 +158,16 @@ impl Generator for Followed {
     fn update(&mut self, context: &mut Context, event: &Update<'_>) {
         self.inner.update(context, event);
 
-        let mut fresh = self.fresh.lock();
-        fresh.operations.update(context, event);
+        self.unused.lock().operations.update(context, event);
         if self.uses_values && event.kind == Kind::Invoke {
-            for value in fresh.values(&event.invocation.call) {
-                *fresh.used.entry(value).or_default() += 1;
-            }
+            self.unused.mark_used(&event.invocation.call);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::plan::generator::{Interpreter, calls, deferred, once};
+    use crate::plan::generator::{Interpreter, calls, deferred, once};
 
     use super::*;
 
@@ -168,11 +183,11 @@ mod tests {
                 Value::Int(number),
             )
         });
-        let fresh = SharedFresh::new(operations, Declarations::default(), false);
-        fresh.lock().used = (1..=last_used).map(|it| (Value::Int(it), 1)).collect();
+        let unused = UnusedCalls::new(operations, Declarations::default(), false);
+        unused.lock().used = (1..=last_used).map(|it| (Value::Int(it), 1)).collect();
 
         let probe = deferred(move |context| {
-            let found = fresh
+            let found = unused
                 .lock()
                 .find(&mut context.clone(), |it| it.call.function == "write");
             once(found.unwrap().call)

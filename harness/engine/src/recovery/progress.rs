@@ -10,9 +10,10 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_histories::NodeSet;
+use tribunal_histories::{Kind, NodeSet};
 
-use super::{Part, Stall, Work};
+use super::system::Recoverable;
+use super::work::{Part, Stall, Work};
 
 /// The number of rounds that must fail after a deadline. The first two may meet stale connections.
 const LATE_ROUNDS: u32 = 3;
@@ -26,9 +27,40 @@ const PAUSE_US: (u64, u64) = (100_000, 10_000_000);
 /// A pause is the time waited so far, divided by this.
 const PAUSE_DIVISOR: u64 = 4;
 
+/// The shortest pause after an unknown outcome. Each restarts a client, and burdens the checker.
+const UNKNOWN_PAUSE_US: u64 = 500_000;
+
+/// Repeats a round of probes until it leaves no work, or until the rest has stalled. Returns `None` if the run ends first.
+pub(super) fn pursue_for(
+    system: &mut dyn Recoverable,
+    limit_us: u64,
+    mut round: impl FnMut(&mut dyn Recoverable) -> Vec<Work>,
+) -> Option<Vec<Stall>> {
+    Watch::new(system.now_us(), limit_us).follow(system, |it| it.can_probe(), |it| round(it))
+}
+
+/// Like [`pursue_for`], with the usual limit.
+pub(super) fn pursue(
+    system: &mut dyn Recoverable,
+    round: impl FnMut(&mut dyn Recoverable) -> Vec<Work>,
+) -> Option<Vec<Stall>> {
+    let limit_us = system.limit_us();
+    pursue_for(system, limit_us, round)
+}
+
+/// Like [`pursue`], but reports the stalls.
+pub(super) fn require(
+    system: &mut dyn Recoverable,
+    round: impl FnMut(&mut dyn Recoverable) -> Vec<Work>,
+) {
+    if let Some(stalls) = pursue(system, round) {
+        system.report(stalls);
+    }
+}
+
 /// The result of a round.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+#[derive(Debug)]
+pub enum Step {
     /// Another round follows after a pause. `left_us` is the time until the last deadline.
     Wait { pause_us: u64, left_us: u64 },
     /// The wait is over. Without stalls, all work is done.
@@ -44,7 +76,7 @@ struct Progress {
 
 /// Follows the remaining work through the rounds of one wait.
 #[derive(Debug)]
-pub(crate) struct Watch {
+pub struct Watch {
     began_us: u64,
     limit_us: u64,
     /// The time after which progress no longer extends the wait.
@@ -55,7 +87,7 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Begins a wait in which each part must make progress within `limit_us`.
-    pub(crate) fn new(began_us: u64, limit_us: u64) -> Self {
+    pub fn new(began_us: u64, limit_us: u64) -> Self {
         let watch = Self {
             began_us,
             limit_us,
@@ -68,15 +100,46 @@ impl Watch {
 
     /// Lets progress extend the wait as far as one with this limit.
     #[must_use]
-    pub(crate) fn extensible_like(self, limit_us: u64) -> Self {
+    pub fn extensible_like(self, limit_us: u64) -> Self {
         Self {
             cutoff_us: self.began_us + limit_us * EXTENSIONS_MAX,
             ..self
         }
     }
 
+    /// Repeats a round until it leaves no work, or until the rest has stalled. Returns `None` if the wait is cut short.
+    pub fn follow<S: Recoverable + ?Sized>(
+        mut self,
+        system: &mut S,
+        goes_on: impl Fn(&S) -> bool,
+        mut round: impl FnMut(&mut S) -> Vec<Work>,
+    ) -> Option<Vec<Stall>> {
+        while goes_on(system) {
+            let (began_us, first) = (system.now_us(), system.record().after_heal.len());
+            let pending = round(system);
+            if !goes_on(system) {
+                break;
+            }
+
+            if let Some(limit_us) = system.livelock_limit_us(&pending) {
+                self.shorten(system.now_us(), limit_us);
+            }
+            match self.observe(began_us, system.now_us(), &pending) {
+                Step::End(stalls) => return Some(stalls),
+                Step::Wait { left_us: 1.., .. } if system.should_give_up() => break,
+                Step::Wait { pause_us, .. } => {
+                    let has_unknown = system.record().after_heal[first..]
+                        .iter()
+                        .any(|it| it.kind == Kind::Info);
+                    system.pause(pause_us.max(if has_unknown { UNKNOWN_PAUSE_US } else { 0 }));
+                }
+            }
+        }
+        None
+    }
+
     /// Lowers the limit if no part has made progress within a shorter one.
-    pub(crate) fn shorten(&mut self, now_us: u64, limit_us: u64) {
+    fn shorten(&mut self, now_us: u64, limit_us: u64) {
         if !self.parts.is_empty()
             && self
                 .parts
@@ -88,7 +151,7 @@ impl Watch {
     }
 
     /// Takes the work that is left after a round, which lasted from `began_us` until `now_us`.
-    pub(crate) fn observe(&mut self, began_us: u64, now_us: u64, pending: &[Work]) -> Step {
+    pub fn observe(&mut self, began_us: u64, now_us: u64, pending: &[Work]) -> Step {
         let appeared_us = std::mem::replace(&mut self.last_round_us, now_us);
         let (mut latest_us, mut are_all_stuck) = (0, true);
         for work in pending {
@@ -140,7 +203,7 @@ mod tests {
     use tribunal_histories::NodeId;
 
     use super::*;
-    use crate::server::recovery::Blame;
+    use crate::recovery::Blame;
 
     const SECOND: u64 = 1_000_000;
     const TARGET: u64 = 10;

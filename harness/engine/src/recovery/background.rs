@@ -1,0 +1,267 @@
+//! Examines the work that only the nodes' output shows: that of workers and of locks.
+//!
+//! For example, two workers finish jobs in a fresh copy, so neither is a standby. After the faults, only n2 does. n3 is
+//! blamed if jobs were waiting while it was idle.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use tribunal_histories::NodeSet;
+
+use super::baseline::Baseline;
+use super::probes::{self, client_nodes};
+use super::progress::{pursue, require};
+use super::system::{Hold, Pool, Recoverable};
+use super::work::{Blame, Lock, Part, Question, Topic, Work};
+use crate::judge::evidence::Omission;
+use crate::util::text::shown;
+
+/// Limit on the orders of one burst, for each worker.
+const BURST_MAX: usize = 4;
+
+/// Jobs were waiting if they were finished at this many different times after the last order.
+const BACKLOG_MIN: usize = 3;
+
+/// The time for which a copy's workers and locks are watched, and the number of updates meanwhile.
+const WATCH_US: u64 = 10_000_000;
+const WATCH_UPDATES: u64 = 20;
+
+/// The number of holds after which a lock is in regular use.
+const HOLDS_MIN: usize = 3;
+
+/// A regular holder may have stopped if others have taken its lock this many times since.
+const MISSED_TURNS: usize = 10;
+
+/// Counts the workers and finds the locks of a fresh copy.
+pub(super) fn measure(system: &mut dyn Recoverable, baseline: &mut Baseline) {
+    for index in 0..system.pools().len() {
+        let (end_us, mut bursts) = (system.now_us() + WATCH_US, 0);
+        pursue(system, |system| {
+            let pool = system.pools().swap_remove(index);
+            let active = active_workers(&pool, 0..u64::MAX);
+            if active == pool.workers
+                || bursts > BURST_MAX && (active.is_empty() || system.now_us() >= end_us)
+            {
+                return Vec::new();
+            }
+            order_burst(system, &pool, &mut bursts);
+            vec![Work::new(Part::Worker, NodeSet::EMPTY, Blame::Deferred)]
+        });
+    }
+
+    baseline.locks = watch_locks(system);
+    baseline.workers = system
+        .pools()
+        .iter()
+        .map(|it| active_workers(it, 0..u64::MAX).len())
+        .collect();
+}
+
+/// Requires as many workers to finish jobs as in the baseline, and its locks to be taken again.
+pub fn examine(system: &mut dyn Recoverable) {
+    let (pools, holds) = (system.pools(), system.holds().unwrap_or_default());
+    let record = system.record_mut();
+    let healed_us = record.healed_us.unwrap_or_default();
+    if !record.baseline.is_fresh {
+        let early = 0..record.first_fault_us.unwrap_or(healed_us);
+        record.baseline.workers = pools
+            .iter()
+            .map(|it| active_workers(it, early.clone()).len())
+            .collect();
+        record.baseline.locks = regular_locks(&holds, early);
+    }
+
+    for (index, count) in record
+        .baseline
+        .workers
+        .clone()
+        .into_iter()
+        .enumerate()
+        .take(pools.len())
+    {
+        if count > 1 {
+            await_workers(system, index, count, healed_us);
+        }
+    }
+    await_locks(system, healed_us);
+}
+
+fn active_workers(pool: &Pool, period_us: Range<u64>) -> NodeSet {
+    pool.jobs
+        .iter()
+        .filter(|it| period_us.contains(&it.at_us))
+        .map(|it| it.node)
+        .collect()
+}
+
+/// Orders more jobs than one worker can take, unless enough are waiting.
+fn order_burst(system: &mut dyn Recoverable, pool: &Pool, bursts: &mut usize) {
+    if pool.missing >= pool.workers.len() as u64 {
+        return;
+    }
+    *bursts += 1;
+
+    let record = system.record();
+    let mut nodes = record.by_last_update(client_nodes(system));
+    nodes.retain(|it| record.served_us(NodeSet::of(*it)) >= record.healed_us);
+    let turns = nodes
+        .iter()
+        .cycle()
+        .take(pool.workers.len() * BURST_MAX.min(*bursts));
+    let orders = turns.enumerate().filter_map(|(index, node)| {
+        let (_, order) = probes::draw(system, *node, |_, it| it.function == pool.order)?;
+        let threads = system.threads_at(*node);
+        Some((threads[index / nodes.len() % threads.len()], order))
+    });
+    let orders = orders.collect();
+    system.call(orders);
+}
+
+fn await_workers(system: &mut dyn Recoverable, index: usize, count: usize, healed_us: u64) {
+    let (mut bursts, mut had_backlog) = (0, false);
+    require(system, |system| {
+        let pool = system.pools().swap_remove(index);
+        let active = active_workers(&pool, healed_us..u64::MAX);
+        let idle = pool.workers.and(system.members()).without(active);
+        let standbys = pool.workers.len().saturating_sub(count);
+        // If all workers have stopped, the check of the jobs says so.
+        if idle.len() <= standbys
+            || active.is_empty() && system.now_us() >= healed_us + pool.limit_us
+        {
+            return Vec::new();
+        }
+
+        let last_order = system
+            .record()
+            .after_heal
+            .iter()
+            .rfind(|it| it.call.function == pool.order);
+        let later = pool
+            .jobs
+            .iter()
+            .filter(|it| it.at_us >= last_order.map_or(healed_us, |it| it.at_us));
+        had_backlog |= BTreeSet::from_iter(later.map(|it| it.until_us)).len() >= BACKLOG_MIN;
+        order_burst(system, &pool, &mut bursts);
+
+        let work = |node| {
+            let gap = Blame::Gap(Omission::WorkerIdle {
+                node: format!("{node}"),
+            });
+            let blame = if had_backlog {
+                Blame::certain_if(standbys == 0)
+            } else {
+                gap
+            };
+            Work {
+                detail: Some("jobs were waiting for other workers".to_owned()),
+                worked_us: pool
+                    .jobs
+                    .iter()
+                    .rfind(|it| it.node == node)
+                    .map(|it| it.at_us),
+                ..Work::new(Part::Worker, NodeSet::of(node), blame)
+            }
+        };
+        idle.iter().map(work).collect()
+    });
+}
+
+fn by_lock(holds: &[Hold]) -> BTreeMap<&Lock, Vec<&Hold>> {
+    let mut locks: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for hold in holds {
+        locks.entry(&hold.lock).or_default().push(hold);
+    }
+    locks
+}
+
+/// Lists the locks that are taken throughout a period. A leader takes its lock once, and the lock of a batch is replaced.
+fn regular_locks(holds: &[Hold], period_us: Range<u64>) -> BTreeSet<Lock> {
+    let mut locks = by_lock(holds);
+    locks.retain(|_, holds| {
+        holds.retain(|it| period_us.contains(&it.at_us));
+        holds.len() >= HOLDS_MIN
+            && 2 * holds[holds.len() - 1].at_us.abs_diff(holds[0].at_us)
+                >= period_us.end - period_us.start
+    });
+    locks.into_keys().cloned().collect()
+}
+
+/// Returns the locks that a copy takes regularly from now on. A lock may be taken only for a request.
+pub(super) fn watch_locks(system: &mut dyn Recoverable) -> BTreeSet<Lock> {
+    let began_us = system.now_us();
+    if system.holds().is_some() {
+        for _ in 0..WATCH_UPDATES {
+            probes::update(system);
+            system.pause(WATCH_US / WATCH_UPDATES);
+        }
+    }
+    regular_locks(
+        &system.holds().unwrap_or_default(),
+        began_us..system.now_us(),
+    )
+}
+
+fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
+    let mut idle = system.record().baseline.locks.clone();
+    let mut rounds = 0;
+    require(system, |system| {
+        for _ in 0..BURST_MAX.min(rounds) {
+            probes::update(system);
+        }
+        rounds += 1;
+
+        let holds = system.holds().unwrap_or_default();
+        for hold in holds.iter().filter(|it| it.at_us >= healed_us) {
+            idle.remove(&hold.lock);
+        }
+        idle.iter()
+            .map(|lock| work_of_lock(lock, &holds, healed_us))
+            .collect()
+    });
+
+    for (lock, holds) in by_lock(&system.holds().unwrap_or_default()) {
+        let (omissions, property) = (&mut system.record_mut().omissions, lock.property.clone());
+        let (earlier, latest) = holds.split_at(holds.len().saturating_sub(MISSED_TURNS));
+        if holds.last().is_some_and(|it| it.is_abandoned) && !idle.contains(lock) {
+            omissions.push(Omission::LockNotRetaken { property });
+        } else if let Some(hold) = earlier
+            .iter()
+            .find(|hold| latest.iter().all(|it| it.node != hold.node))
+        {
+            omissions.push(Omission::HolderIdle {
+                node: hold.node.to_string(),
+                property,
+            });
+        }
+    }
+}
+
+/// Returns the work of a lock that nobody has taken since the faults. Its users may simply have finished.
+fn work_of_lock(lock: &Lock, holds: &[Hold], healed_us: u64) -> Work {
+    let mut holds = holds.iter().filter(|it| it.lock == *lock);
+    let (holders, last) = (holds.clone().map(|it| it.node).collect(), holds.next_back());
+
+    let part = Part::Lock {
+        property: shown(&lock.property),
+        key: shown(&lock.key),
+    };
+    let blame = Blame::Certain.unless_worn(Question {
+        age_us: healed_us,
+        topic: Topic::Lock(lock.clone()),
+    });
+    Work {
+        detail: last.map(|it| {
+            format!(
+                "{} took it last{}",
+                it.node,
+                if it.is_released {
+                    ""
+                } else {
+                    ", and never released it"
+                }
+            )
+        }),
+        worked_us: last.map(|it| it.at_us),
+        ..Work::new(part, holders, blame)
+    }
+}

@@ -1,0 +1,223 @@
+//! Asks a *worn copy* about what has stopped. That copy has the age and the updates of a run, but had no faults.
+//!
+//! For example, a shop has 50 tickets, and refuses every order after its restart. If the run had sold all 50, the worn copy
+//! sells them too, and then refuses. That excuses the run. If it had sold 20, the worn copy takes the next order.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tribunal_histories::{Kind, NodeId, NodeSet};
+
+use super::background::watch_locks;
+use super::probes::client_nodes;
+use super::progress::{pursue, pursue_for};
+use super::record::{Record, Service};
+use super::system::Recoverable;
+use super::work::{Blame, Part, Question, Stall, Topic, Work, stored};
+use super::workload::Reply;
+use crate::judge::evidence::Omission;
+use crate::plan::generator::Call;
+use crate::plan::script::ScriptedOperation;
+use crate::util::text::shown;
+
+/// Limit on the further successes that are required because of updates with unknown outcomes. The worn copy makes all of
+/// them, so it may have a ticket that was returned only there.
+const SLACK_MAX: usize = 3;
+
+/// The time for which a worn copy must keep refusing, unless the limit is shorter.
+const REFUSING_US: u64 = 65_000_000;
+
+/// The input of a worn copy.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Wear {
+    /// The updates of the run, each with whether it is known to have succeeded.
+    updates: Vec<(ScriptedOperation, bool)>,
+    questions: Vec<Question>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Answer {
+    Works,
+    StopsToo,
+    Undecided,
+}
+
+impl Wear {
+    /// Returns the questions about these stalls of a run, if there are any.
+    pub fn new(record: &Record, stalls: &[Stall]) -> Option<Self> {
+        let questions = Vec::from_iter(stalls.iter().filter_map(|it| match &it.work.blame {
+            Blame::UnlessWorn { question, .. } => Some(question.clone()),
+            _ => None,
+        }));
+
+        // The errors in question are no updates, even if their outcome is unknown.
+        let updates = record.updates.iter().filter(|it| {
+            let later = record.attempts(
+                &Service::new(record.workload.kind_of(&it.call), None),
+                it.node,
+            );
+            it.kind == Kind::Ok || later.is_none_or(|later| later.error != it.value)
+        });
+        (!questions.is_empty()).then(|| Self {
+            updates: updates
+                .map(|it| (stored(it.at_us, it.thread, &it.call), it.kind == Kind::Ok))
+                .collect(),
+            questions,
+        })
+    }
+
+    /// Wears a copy that has just started, and answers the questions.
+    pub fn examine(&self, system: &mut dyn Recoverable) -> Vec<Answer> {
+        let mut questions = Vec::from_iter(self.questions.iter().enumerate());
+        questions.sort_by_key(|it| it.1.age_us);
+
+        let mut answers = vec![Answer::Undecided; questions.len()];
+        let (mut updates, mut is_complete, mut locks) =
+            (self.updates.iter().peekable(), true, None::<BTreeSet<_>>);
+        for (index, question) in questions {
+            while let Some((update, has_succeeded)) =
+                updates.next_if(|it| it.0.at_us <= question.age_us)
+            {
+                is_complete &=
+                    repeat(system, update, *has_succeeded && is_complete) || !has_succeeded;
+            }
+            system.pause(question.age_us.saturating_sub(system.now_us()));
+
+            let answer = match &question.topic {
+                Topic::Calls { calls, nodes } => self.ask(system, calls, *nodes),
+                Topic::Lock(lock)
+                    if locks
+                        .get_or_insert_with(|| watch_locks(system))
+                        .contains(lock) =>
+                {
+                    Answer::Works
+                }
+                Topic::Lock(_) => Answer::StopsToo,
+            };
+            if system.can_probe() && (is_complete || answer != Answer::Works) {
+                answers[index] = answer;
+            }
+        }
+        answers
+    }
+
+    /// Finds out whether `count` nodes accept the calls that the run has refused.
+    fn ask(
+        &self,
+        system: &mut dyn Recoverable,
+        calls: &[ScriptedOperation],
+        count: usize,
+    ) -> Answer {
+        let is_other_kind =
+            |it: &ScriptedOperation| calls.iter().all(|call| call.function != it.function);
+        let unknown = self
+            .updates
+            .iter()
+            .filter(|(it, has_succeeded)| !has_succeeded && is_other_kind(it));
+        let (mut passes, mut calls) = (1 + unknown.count().min(SLACK_MAX), calls.iter().cycle());
+
+        let (mut serving, mut has_refused) = (NodeSet::EMPTY, false);
+        let limit_us = REFUSING_US.min(system.limit_us());
+        pursue_for(system, limit_us, |system| {
+            has_refused = false;
+            for (node, call) in client_nodes(system).without(serving).iter().zip(&mut calls) {
+                match call_at(system, node, call) {
+                    Reply::Done => _ = serving.insert(node),
+                    reply => has_refused |= reply > Reply::Silent,
+                }
+            }
+            if serving.len() >= count {
+                (passes, serving) = (passes - 1, NodeSet::EMPTY);
+            }
+            waiting_if(passes > 0)
+        });
+
+        match (passes, has_refused) {
+            (0, _) => Answer::Works,
+            (_, true) => Answer::StopsToo,
+            (_, false) => Answer::Undecided,
+        }
+    }
+}
+
+fn waiting_if(is_pending: bool) -> Vec<Work> {
+    Vec::from_iter(is_pending.then(|| Work::new(Part::FinalReads, NodeSet::EMPTY, Blame::Deferred)))
+}
+
+/// Makes a stored call at a node, with its own client if that is there. The name is never freed, but a copy is short-lived.
+fn call_at(system: &mut dyn Recoverable, node: NodeId, operation: &ScriptedOperation) -> Reply {
+    let ScriptedOperation {
+        thread,
+        function,
+        key,
+        value,
+        ..
+    } = operation.clone();
+    let (call, threads) = (
+        Call::new(function.leak(), key, value),
+        system.threads_at(node),
+    );
+    if let Some(calls) = &system.record().calls {
+        calls.mark_used(&call);
+    }
+
+    let thread = if threads.contains(&thread) {
+        thread
+    } else {
+        threads[0]
+    };
+    system
+        .call(vec![(thread, call)])
+        .pop()
+        .map_or(Reply::Silent, |it| it.reply())
+}
+
+/// Makes an update of the run at its time, and at its node if that accepts it. Returns whether it has succeeded.
+fn repeat(system: &mut dyn Recoverable, update: &ScriptedOperation, insists: bool) -> bool {
+    system.pause(update.at_us.saturating_sub(system.now_us()));
+    let mut nodes = system.record().by_last_update(client_nodes(system));
+    nodes.sort_by_key(|it| !system.threads_at(*it).contains(&update.thread));
+
+    let mut has_succeeded = false;
+    pursue(system, |system| {
+        has_succeeded = nodes
+            .iter()
+            .any(|it| call_at(system, *it, update) == Reply::Done);
+        waiting_if(insists && !has_succeeded)
+    });
+    has_succeeded
+}
+
+/// Decides the stalls that wait for a worn copy. Without `answers` there was none, but a run without faults is its own.
+pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: bool) {
+    let mut answers = answers.into_iter().flatten();
+    let default = if had_faults {
+        Answer::Undecided
+    } else {
+        Answer::StopsToo
+    };
+    for Stall { work, .. } in stalls {
+        let Blame::UnlessWorn {
+            question,
+            otherwise,
+        } = work.blame.clone()
+        else {
+            continue;
+        };
+
+        work.blame = match (answers.next().unwrap_or(default), question.topic) {
+            (Answer::StopsToo, Topic::Lock(lock)) => Blame::Gap(Omission::LockNotRetaken {
+                property: lock.property,
+            }),
+            (Answer::StopsToo, Topic::Calls { calls, .. }) => {
+                Blame::Gap(Omission::OperationRefused {
+                    operation: shown(&calls[0].function),
+                    error: work.detail.clone().unwrap_or_default(),
+                })
+            }
+            (Answer::Undecided, _) if *otherwise == Blame::Certain => Blame::Possible,
+            _ => *otherwise,
+        };
+    }
+}
