@@ -1,7 +1,7 @@
 //! The engine that every kind of test shares.
 //!
 //! A test passes through six stages: [plan], [run], [judge], [search], [investigate] and [conclude]. A [subject]
-//! performs the first three for one seed, and the [driver] the others.
+//! performs the first three for one seed, and the [driver] the others. A run ends with the exam of its [recovery].
 //!
 //! This crate is internal: depend on `tribunal`. Only what that re-exports is stable.
 

@@ -11,7 +11,7 @@ use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::judge::{LIVENESS, with_signature};
 use tribunal_engine::recovery::worn::{self, Answer};
-use tribunal_engine::recovery::{Blame, Part, Stall, Work};
+use tribunal_engine::recovery::{Blame, Part, Stall, Work, take_gaps};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{NodeId, NodeSet};
@@ -213,13 +213,7 @@ impl Stalls {
     /// Applies the answers of the worn copy, and moves the gaps of the test to the evidence.
     pub(super) fn resolve(&mut self, answers: Option<Vec<Answer>>, evidence: &mut Evidence) {
         worn::resolve(&mut self.stalls, answers, !self.had_no_faults);
-        self.stalls.retain(|it| match &it.work.blame {
-            Blame::Gap(omission) => {
-                evidence.omit(omission.clone());
-                false
-            }
-            _ => true,
-        });
+        evidence.omissions.extend(take_gaps(&mut self.stalls));
     }
 
     /// Returns whether the final reads are missing, or came too early to show a loss.
@@ -289,7 +283,7 @@ impl Stalls {
                     "{what}, perhaps because it waits for a clock that jumped; lower faults.jump_max_ms, or raise faults.recovery_ms"
                 ));
             }
-            _ if work.blame != Blame::Certain || !self.are_provable => {
+            _ if !stall.is_proven() || !self.are_provable => {
                 return unknown(format!("{what}; {advice}"));
             }
             _ => {}

@@ -6,9 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use tribunal_histories::NodeSet;
+use tribunal_histories::{Kind, NodeSet};
 
-use super::baseline::Baseline;
 use super::probes::{self, client_nodes};
 use super::progress::{pursue, require};
 use super::system::{Hold, Pool, Recoverable};
@@ -33,7 +32,7 @@ const HOLDS_MIN: usize = 3;
 const MISSED_TURNS: usize = 10;
 
 /// Counts the workers and finds the locks of a fresh copy.
-pub(super) fn measure(system: &mut dyn Recoverable, baseline: &mut Baseline) {
+pub(super) fn measure(system: &mut dyn Recoverable) {
     for index in 0..system.pools().len() {
         let (end_us, mut bursts) = (system.now_us() + WATCH_US, 0);
         pursue(system, |system| {
@@ -49,8 +48,8 @@ pub(super) fn measure(system: &mut dyn Recoverable, baseline: &mut Baseline) {
         });
     }
 
-    baseline.locks = watch_locks(system);
-    baseline.workers = system
+    system.record_mut().baseline.locks = watch_locks(system);
+    system.record_mut().baseline.workers = system
         .pools()
         .iter()
         .map(|it| active_workers(it, 0..u64::MAX).len())
@@ -100,10 +99,19 @@ fn order_burst(system: &mut dyn Recoverable, pool: &Pool, bursts: &mut usize) {
         return;
     }
     *bursts += 1;
+    // This finds the leader.
+    if system
+        .record()
+        .after_heal
+        .last()
+        .is_some_and(|it| it.kind != Kind::Ok)
+    {
+        probes::update(system);
+    }
 
     let record = system.record();
     let mut nodes = record.by_last_update(client_nodes(system));
-    nodes.retain(|it| record.served_us(NodeSet::of(*it)) >= record.healed_us);
+    nodes.truncate(record.baseline.serving(&pool.order).max(1));
     let turns = nodes
         .iter()
         .cycle()
@@ -203,7 +211,7 @@ pub(super) fn watch_locks(system: &mut dyn Recoverable) -> BTreeSet<Lock> {
 
 fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
     let mut idle = system.record().baseline.locks.clone();
-    let mut rounds = 0;
+    let (began_us, mut rounds) = (system.now_us(), 0);
     require(system, |system| {
         for _ in 0..BURST_MAX.min(rounds) {
             probes::update(system);
@@ -215,7 +223,7 @@ fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
             idle.remove(&hold.lock);
         }
         idle.iter()
-            .map(|lock| work_of_lock(lock, &holds, healed_us))
+            .map(|lock| work_of_lock(lock, &holds, began_us))
             .collect()
     });
 
@@ -237,7 +245,7 @@ fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
 }
 
 /// Returns the work of a lock that nobody has taken since the faults. Its users may simply have finished.
-fn work_of_lock(lock: &Lock, holds: &[Hold], healed_us: u64) -> Work {
+fn work_of_lock(lock: &Lock, holds: &[Hold], age_us: u64) -> Work {
     let mut holds = holds.iter().filter(|it| it.lock == *lock);
     let (holders, last) = (holds.clone().map(|it| it.node).collect(), holds.next_back());
 
@@ -246,7 +254,7 @@ fn work_of_lock(lock: &Lock, holds: &[Hold], healed_us: u64) -> Work {
         key: shown(&lock.key),
     };
     let blame = Blame::Certain.unless_worn(Question {
-        age_us: healed_us,
+        age_us,
         topic: Topic::Lock(lock.clone()),
     });
     Work {

@@ -130,6 +130,7 @@ impl Baseline {
         };
         let clause = |count, verb, object| match count {
             1 => format!("one node {verb}s {object}"),
+            2 if self.nodes == 2 => format!("both nodes {verb} {object}"),
             _ if count == self.nodes => format!("all {count} nodes {verb} {object}"),
             _ => format!("{count} of {} nodes {verb} {object}", self.nodes),
         };
@@ -157,7 +158,7 @@ impl Baseline {
                 .iter()
                 .map(|it| format!("`{it}` is taken regularly")),
         );
-        clauses.extend(self.outages.iter().filter_map(Survival::describe));
+        clauses.extend(self.outages.iter().map(Survival::describe));
 
         (self.is_fresh && !clauses.is_empty()).then(|| RecoverySummary {
             text: clauses.join("; "),

@@ -148,7 +148,10 @@ impl Census {
                 break;
             }
             system.pause(FIRST_PAUSE_US << (round - 1));
-            self.add_upcoming(system);
+            // What a client of a log can do depends on its state.
+            if system.record().workload.declarations.has_logs() {
+                self.add_upcoming(system);
+            }
         }
         Baseline {
             is_fresh: true,
@@ -200,6 +203,7 @@ impl Census {
     }
 
     fn attempt(&self, system: &mut dyn Recoverable, node: NodeId, row: &Row) -> Option<Reply> {
+        let is_flaky = self.is_flaky || system.record().workload.is_own && row.samples.is_flaky();
         let ended = match &row.final_call {
             Some(call) => system
                 .call(vec![(system.threads_at(node)[0], call.clone())])
@@ -208,7 +212,7 @@ impl Census {
                 system,
                 node,
                 &row.service,
-                if self.is_flaky { FLAKY_TRIES } else { 1 },
+                if is_flaky { FLAKY_TRIES } else { 1 },
             ),
         };
         ended.map(|it| it.reply())

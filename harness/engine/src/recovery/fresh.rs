@@ -53,24 +53,22 @@ pub fn examine(
     }
 
     let is_new = earlier.is_some();
-    let baseline = match earlier {
-        Some(baseline) => {
-            census.round(system);
-            baseline
-        }
-        None => {
-            census.add_finals(system, finals);
-            let mut baseline = census.count(system);
-            background::measure(system, &mut baseline);
-            baseline.reporting = system.replicas().iter().map(|it| it.node).collect();
-            baseline.outages = plans.iter().copied().map(Survival::new).collect();
-            baseline
-        }
-    };
+    if let Some(baseline) = earlier {
+        census.round(system);
+        system.record_mut().baseline = baseline;
+    } else {
+        census.add_finals(system, finals);
+        system.record_mut().baseline = Baseline {
+            outages: plans.iter().copied().map(Survival::new).collect(),
+            ..census.count(system)
+        };
+        background::measure(system);
+        system.record_mut().baseline.reporting =
+            system.replicas().iter().map(|it| it.node).collect();
+    }
 
     if system.can_probe() {
-        save(&baseline);
-        system.record_mut().baseline = baseline;
+        save(&system.record().baseline);
         examine_outages(system, is_new, save);
     }
 }
@@ -125,7 +123,8 @@ fn examine_outages(
             }
 
             let trial = outages::try_outage(system, &plan, away, wait_us);
-            let has_failed = matches!(trial, Trial::Failed(_)) || !system.can_probe();
+            let has_failed =
+                matches!(trial, Trial::Failed(_) | Trial::Refused(_)) || !system.can_probe();
             let survival = &mut system.record_mut().baseline.outages[index];
             match trial {
                 Trial::Survived { took_us } => {

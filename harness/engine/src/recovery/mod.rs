@@ -49,5 +49,5 @@ pub use self::record::Record;
 pub use self::survival::{Method, OutagePlan};
 pub use self::system::{Hold, Job, Pool, Recoverable};
 pub use self::unused::UnusedCalls;
-pub use self::work::{Blame, Lock, Part, Stall, Work, text_of};
+pub use self::work::{Blame, Lock, Part, Stall, Work, take_gaps, text_of};
 pub use self::workload::{Ended, Reply, Workload};

@@ -11,7 +11,7 @@ use super::progress::{pursue, pursue_for};
 use super::record::{Record, Service};
 use super::survival::{Method, OutagePlan, Survival, neighbours};
 use super::system::Recoverable;
-use super::work::{Blame, Part, Stall, Work, text_of};
+use super::work::{Blame, Part, Question, Stall, Topic, Work, stored, text_of};
 use crate::judge::evidence::Omission;
 
 /// The wait at the first try of an outage. It only saves time: a failure is tried again with the full limit.
@@ -83,6 +83,8 @@ pub(super) enum Trial {
         took_us: u64,
     },
     Failed(Box<Stall>),
+    /// Updates also fail after the outage, so the workload may be used up.
+    Refused(Box<Stall>),
     /// The workload has no update that must succeed, or the run has ended.
     Undecided,
 }
@@ -90,7 +92,7 @@ pub(super) enum Trial {
 /// Requires a system to survive the outages that its fresh copy did, and those that it promises to.
 pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
     let demand = Demand::new(plan, &system.record().baseline);
-    if demand.size == 0 {
+    if demand.size == 0 || system.record().failures().next().is_some() {
         return;
     }
 
@@ -135,6 +137,10 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
             Trial::Survived { .. } if hints.is_sample && !is_patient && stalls.is_empty() => return,
             Trial::Survived { .. } => {}
             Trial::Failed(stall) => stalls.push(*stall),
+            Trial::Refused(stall) => {
+                note_undecided(system, demand);
+                return system.report(vec![*stall]);
+            }
             Trial::Undecided => return note_undecided(system, demand),
         }
 
@@ -159,16 +165,20 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
 }
 
 fn note_undecided(system: &mut dyn Recoverable, demand: Demand) {
+    let is_own = system.record().workload.is_own;
+    let remedy = if is_own {
+        "list enough of one with `refusable = false`"
+    } else {
+        "add another workload"
+    };
     if system.can_probe() {
         system
             .record_mut()
             .omissions
             .push(Omission::OutagesUntested {
-            why:
-                "the workload had no update that must succeed; declare one with `refusable = false`"
-                    .to_owned(),
-            is_promised: !demand.is_promise_kept,
-        });
+                why: format!("the workload had no update that must succeed; {remedy}"),
+                is_promised: is_own && !demand.is_promise_kept,
+            });
     }
 }
 
@@ -180,6 +190,15 @@ pub(super) fn reliable_updates(record: &Record, plan: &OutagePlan) -> Vec<Servic
         .iter()
         .filter(|it| it.kind == Kind::Ok && workload.is_update(&it.call));
 
+    // An update that often fails may need another kind before it.
+    let has_several = record
+        .baseline
+        .kinds
+        .iter()
+        .filter(|it| it.is_update)
+        .count()
+        > 1;
+
     let mut services: Vec<Service> = Vec::new();
     for ended in working {
         let (kind, operation) = (
@@ -187,9 +206,17 @@ pub(super) fn reliable_updates(record: &Record, plan: &OutagePlan) -> Vec<Servic
             workload.declarations.of(ended.call.function),
         );
         let counts = record.baseline.of(kind);
-        let may_be_refused = operation
-            .refusable
-            .unwrap_or(workload.is_own && counts.is_none_or(|it| it.is_flaky));
+        let may_be_refused = if workload.is_own {
+            operation
+                .refusable
+                .unwrap_or(counts.is_none_or(|it| it.is_flaky && has_several))
+        } else {
+            // Some transfer can always succeed, unlike the acquisition of a lock.
+            operation.may_be_refused()
+                && workload
+                    .declarations
+                    .any(|it| it != operation && !it.never_updates())
+        };
         if may_be_refused
             || counts.is_some_and(|it| it.is_final)
             || services.iter().any(|it| it.kind == kind)
@@ -225,22 +252,32 @@ pub(super) fn try_outage(
     let trial = await_updates(system, plan, updates.clone(), away, limit_us);
     system.inject(&end);
 
-    // The workload may have been used up meanwhile.
     let (workload, limit_us) = (&system.record().workload, system.limit_us());
     let may_be_used_up = workload.is_own
         && updates
             .iter()
             .any(|it| workload.declarations.of(&it.kind).refusable.is_none());
-    if may_be_used_up
-        && matches!(trial, Trial::Failed(_))
-        && !matches!(
-            await_updates(system, plan, updates, NodeSet::EMPTY, limit_us),
-            Trial::Survived { .. }
-        )
-    {
-        return Trial::Undecided;
+    match trial {
+        Trial::Failed(mut stall) if may_be_used_up => {
+            match await_updates(system, plan, updates, NodeSet::EMPTY, limit_us) {
+                Trial::Survived { .. } => Trial::Failed(stall),
+                Trial::Failed(_) => {
+                    let last = system.record().after_heal.last();
+                    let topic = Topic::Calls {
+                        calls: Vec::from_iter(last.map(|it| stored(0, 0, &it.call))),
+                        nodes: 1,
+                    };
+                    stall.work.blame = Blame::Certain.unless_worn(Question {
+                        age_us: system.now_us(),
+                        topic,
+                    });
+                    Trial::Refused(stall)
+                }
+                _ => Trial::Undecided,
+            }
+        }
+        _ => trial,
     }
-    trial
 }
 
 fn await_updates(

@@ -6,7 +6,7 @@ use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::baseline::{Baseline, KindCounts, Samples};
 use super::unused::UnusedCalls;
-use super::work::{Blame, Stall, Work};
+use super::work::{Blame, Part, Stall, Work};
 use super::workload::{Ended, Reply, Workload};
 use crate::judge::evidence::Omission;
 use crate::plan::generator::Call;
@@ -267,6 +267,18 @@ impl Record {
     pub(super) fn is_update(&self, kind: &str) -> bool {
         self.baseline.of(kind).is_some_and(|it| it.is_update)
             || self.worked.get(kind).is_some_and(|it| it.is_update)
+    }
+
+    /// Returns whether the whole cluster has stopped serving, so that further probes would only fail too.
+    pub fn is_down(&self) -> bool {
+        self.failures().any(|it| {
+            it.nodes.is_empty() && matches!(it.part, Part::FinalReads | Part::Operation(_))
+        })
+    }
+
+    /// Returns the nodes that have failed already.
+    pub fn stalled(&self) -> NodeSet {
+        self.failures().flat_map(|it| it.nodes.iter()).collect()
     }
 
     /// Lists the work whose failure prevents a pass.

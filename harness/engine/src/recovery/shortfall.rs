@@ -13,6 +13,7 @@ use super::record::{Attempts, Record, Service};
 use super::work::{Blame, Part, Question, Topic, Work, stored, text_of, with_rarest_error};
 use super::workload::Reply;
 use crate::judge::evidence::Omission;
+use crate::plan::declarations::Effect;
 use crate::util::text::shown;
 
 /// The number of exact compare-and-sets that must fail. A read may be stale for a while.
@@ -53,12 +54,19 @@ impl Shortfall<'_> {
         !self.record.providers(self.service).is_empty()
     }
 
-    /// Returns the nodes that do not serve it, if too few do. Once it works somewhere, a proper refusal counts too.
+    /// Returns the nodes that do not serve it, if too few do. Once it works somewhere, a proper refusal counts too. A
+    /// compare-and-set has none, because it can expect the value just read.
     fn unserving(&self) -> NodeSet {
-        let accepts_refusals = self.is_refusable() && self.works();
+        let effect = self
+            .record
+            .workload
+            .declarations
+            .of(&self.service.kind)
+            .effect;
+        let accepts_refusals =
+            self.is_refusable() && effect != Effect::CompareAndSet && self.works();
         let serving = self.nodes_where(|it| {
-            it.best == Reply::Done
-                || accepts_refusals && it.best == Reply::Refused && it.wrong_refusals == 0
+            it.best == Reply::Done || accepts_refusals && it.best == Reply::Refused
         });
 
         let is_met = if self.has_worked() {

@@ -173,7 +173,7 @@ impl Survival {
             .unwrap_or_default()
     }
 
-    pub(super) fn describe(&self) -> Option<String> {
+    pub(super) fn describe(&self) -> String {
         let OutagePlan {
             replicas,
             nodes,
@@ -211,6 +211,10 @@ impl Survival {
                 "survives the loss of any {size}{other}{adjacent} nodes{among}"
             )),
         }
-        (!clauses.is_empty()).then(|| format!("{} ({})", clauses.join(", but "), method.name()))
+        clauses.extend(
+            self.next()
+                .map(|it| format!("the loss of {it} could not be tested")),
+        );
+        format!("{} ({})", clauses.join(", but "), method.name())
     }
 }

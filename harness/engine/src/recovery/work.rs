@@ -207,7 +207,25 @@ pub struct Stall {
     pub limit_us: Option<u64>,
 }
 
+/// Removes the stalls that are gaps of the test, and returns their omissions.
+pub fn take_gaps(stalls: &mut Vec<Stall>) -> Vec<Omission> {
+    let mut gaps = Vec::new();
+    stalls.retain(|it| match &it.work.blame {
+        Blame::Gap(omission) => {
+            gaps.push(omission.clone());
+            false
+        }
+        _ => true,
+    });
+    gaps
+}
+
 impl Stall {
+    /// Returns whether it makes a run in virtual time invalid.
+    pub fn is_proven(&self) -> bool {
+        self.work.blame == Blame::Certain && self.limit_us.is_some()
+    }
+
     /// Returns whether the part was still making progress when the run could wait no longer.
     pub fn is_unfinished(&self) -> bool {
         self.limit_us.is_none() && self.work.done > (0, 0)

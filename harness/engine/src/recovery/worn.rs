@@ -3,8 +3,6 @@
 //! For example, a shop has 50 tickets, and refuses every order after its restart. If the run had sold all 50, the worn copy
 //! sells them too, and then refuses. That excuses the run. If it had sold 20, the worn copy takes the next order.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
@@ -74,7 +72,7 @@ impl Wear {
 
         let mut answers = vec![Answer::Undecided; questions.len()];
         let (mut updates, mut is_complete, mut locks) =
-            (self.updates.iter().peekable(), true, None::<BTreeSet<_>>);
+            (self.updates.iter().peekable(), true, None);
         for (index, question) in questions {
             while let Some((update, has_succeeded)) =
                 updates.next_if(|it| it.0.at_us <= question.age_us)
@@ -86,14 +84,20 @@ impl Wear {
 
             let answer = match &question.topic {
                 Topic::Calls { calls, nodes } => self.ask(system, calls, *nodes),
-                Topic::Lock(lock)
-                    if locks
-                        .get_or_insert_with(|| watch_locks(system))
-                        .contains(lock) =>
-                {
-                    Answer::Works
+                Topic::Lock(lock) => {
+                    let [early, late] = locks.get_or_insert_with(|| {
+                        [0, system.limit_us()].map(|it| {
+                            system.pause(it);
+                            watch_locks(system)
+                        })
+                    });
+                    // If its users finish during the wait, the run may have recovered only after that.
+                    match (early.contains(lock), late.contains(lock)) {
+                        (true, true) => Answer::Works,
+                        (false, false) => Answer::StopsToo,
+                        _ => Answer::Undecided,
+                    }
                 }
-                Topic::Lock(_) => Answer::StopsToo,
             };
             if system.can_probe() && (is_complete || answer != Answer::Works) {
                 answers[index] = answer;

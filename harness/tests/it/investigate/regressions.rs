@@ -105,17 +105,17 @@ fn a_changed_program_is_not_nondeterministic() {
 
 #[needs(python3, ptrace)]
 #[test]
-fn a_fix_does_not_pass_if_a_node_refuses_all_requests() {
+fn a_fix_does_not_pass_if_a_node_answers_no_request() {
     let place = store("node.environment.NODE = '{node}'");
     let audit = format!("{AUDIT} --nodes 2 --nearby-runs 3");
     // The nodes do not replicate.
     place.run(&format!("{audit} --seed 0")).with(1);
     place.run("keep").with(0);
 
-    let refusal = r"(b'-ERR standby\r\n' if os.environ['NODE'] == 'n2' else reply(*words))";
+    let silence = "(b'' if os.environ['NODE'] == 'n2' else reply(*words))";
     place.write(
         "store.py",
-        place.read("store.py").replace("reply(*words)", refusal),
+        place.read("store.py").replace("reply(*words)", silence),
     );
     for entry in [place.read(FILE), "0 subject.toml\n".to_owned()] {
         place.write(FILE, entry);

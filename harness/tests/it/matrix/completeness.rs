@@ -27,6 +27,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 
 /// The implementations that only pass each run on or make none, and inject no faults themselves.
 const WRAPPERS: &[&str] = &[
+    "audit/src/server/real_time.rs",
     "src/cli/run/simulate/export.rs",
     "engine/src/compat/experiment.rs",
     "engine/src/driver/subtotal/outline.rs",

@@ -86,6 +86,7 @@ const FEATURES: &[Feature] = &[
         (&["lost"], Impossible("it is the accepted failure")),
         (&["wipe"], Impossible("each new disk repeats the loss, which exceeds the accepted damage")),
     ]),
+    Feature("tolerates",          features::tolerates,          &[]),
 ];
 
 /// A way in which the server is broken.

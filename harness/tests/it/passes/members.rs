@@ -91,7 +91,7 @@ fn clients_and_final_checks_follow_the_members() {
         &format!("{SUBJECT}{REPLACE_N1}"),
         "1 --set it=answers-after-removal => twice
          1 --set it=crashes-after-removal => SIGSEGV
-         2 --set it=hangs-after-join => n4
+         1 --set it=hangs-after-join => n4
          1 --set it=has-a-loner => n2 listed the wrong members
          0 --set it=exits-after-removal",
     );
@@ -134,7 +134,7 @@ fn a_scheduled_addition_needs_a_spare_that_works() {
     audits(
         &place,
         &format!("{SUBJECT}overlap = false\n{REPLACE_N1}"),
-        "2 --set it=refuses-after-join",
+        "1 --set it=refuses-after-join",
     );
     let log = place.file("nodes/0/membership.log");
     let (seconds, _) = log

@@ -1,4 +1,6 @@
 //! Every part must recover in every run, and a slow or idle part is not stuck.
+//!
+//! Each test here has one real mechanism. The cases of the rule are in `harness/engine/src/recovery/tests/`.
 
 use tribunal_test_needs::needs;
 
@@ -72,15 +74,11 @@ fn audits(place: &Place, table: &str) {
 
 #[needs(cc, ptrace)]
 #[test]
-fn each_node_key_and_kind_must_work_again() {
+fn each_node_must_answer_its_final_reads() {
     audits(
         &store(&restart("n3")),
-        "0 --set it=works
+        "0 --set it=works => all 3 nodes accept writes; survives the loss of any one node (kill)
          1 --set it=node-refuses => n3 failed every final read for 4 s
-         1 --set it=key-stops => no update of key y
-         1 --set it=cas-stops => even with the value just read
-         1 --set it=cas-stops,here => n3 completed no `cas`
-         1 --set it=key-stops,here => n3 completed no update of key y
          2 --set it=cas-never => no cas succeeded",
     );
 }
@@ -90,8 +88,7 @@ fn each_node_key_and_kind_must_work_again() {
 fn a_store_may_serve_only_at_its_leader() {
     audits(
         &store(""),
-        "0 --set it=only-leader --faults none => only refused requests
-         0 --set it=only-leader --faults kill:all",
+        "0 --set it=only-leader --faults none => only refused requests",
     );
 }
 
@@ -101,7 +98,6 @@ fn a_replica_has_time_while_it_makes_progress() {
     audits(
         &store(&restart("n3")),
         "0 --set it=events,slow
-         1 --set it=events,copy-stops => n3 did not catch up for 4 s
          1 --set it=events,copy-stops => cannot install the snapshot
          0 -w set --set read=COPY --set it=slow
          1 -w set --set read=COPY --set it=copy-stops => lost",
@@ -111,15 +107,25 @@ fn a_replica_has_time_while_it_makes_progress() {
 #[needs(cc, ptrace)]
 #[test]
 fn a_silent_follower_shows_when_the_cluster_depends_on_it() {
+    let place = store(&restart("n3"));
     audits(
-        &store(&format!("down_max = 1\n{}", restart("n3"))),
-        "1 --set it=copy-stops => completed no update without {n2}
-         0 --set it=needs-n2",
+        &place,
+        "1 --set it=copy-stops => completed no update without {n1}",
     );
+    place.run_all("0 replay --set it=needs-all");
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_promised_failover_is_tested() {
     audits(
         &store(&restart("n3")),
-        "2 --set it=copy-stops => a follower may be stuck
-         0 --set it=needs-all",
+        "0 --set it=needs-n2 => no write within 4 s without {n2}",
+    );
+    audits(
+        &store(&format!("tolerates = 'minority'\n{}", restart("n3"))),
+        "1 --set it=needs-n2 => completed no update without {n2}
+         0 --set it=needs-n2 --faults none => `tolerates` needs pauses",
     );
 }
 
@@ -185,8 +191,7 @@ fn an_invalid_run_waits_only_if_failures_are_accepted() {
 fn each_worker_must_take_jobs_again() {
     let audit = "audit jobs.toml --virtual-time --shrink off --time-limit 3 --rate 8 --clients 1";
     Place::with("jobs.toml", format!("{WORKERS}{}", restart("n3"))).run_all(&format!(
-        "0 {audit} --set 'back=sleep 4'
-         1 {audit} --set 'back=sleep 999' => finished no job for 6 s"
+        "1 {audit} --set 'back=sleep 999' => finished no job for 6 s"
     ));
 }
 
@@ -195,7 +200,6 @@ fn each_worker_must_take_jobs_again() {
 fn a_lock_must_be_taken_again() {
     let audit = "audit lock.toml --virtual-time --shrink off --time-limit 4";
     Place::with("lock.toml", format!("{LOCK}{}", restart("n2"))).run_all(&format!(
-        "0 {audit} --set 'back=(: > ../leaked; sleep 4; rm ../leaked)'
-         1 {audit} --set 'back=: > ../leaked' => did not take `turn` for 4 s"
+        "1 {audit} --set 'back=: > ../leaked' => did not take `turn` for 4 s"
     ));
 }

@@ -42,6 +42,7 @@ while read -r line; do
     [ "$how" != forget ] || [ -e forgot ] || { : > forgot; echo null > value; }
     [ -e value ] && read -r value < value || value=null
     [ "$how" != stale ] || [ -e failed ] || { : > failed; echo '{"type": "fail"}'; continue; }
+    [ "$2" != sell-out ] || [ "$value" != 15 ] || how=refuse
     case $how$line in
         hang*write* | hang*delete* | partly*delete*) ;;
         *delete*) echo null > value; ok null ;;
@@ -72,14 +73,19 @@ fn register(more: &str) -> Place {
 fn each_kind_of_operation_must_work_again() {
     let audit = format!("{AUDIT} --virtual-time --shrink off");
     register("").run_all(&format!(
-        "0 {audit} -w register
-         1 {audit} -w register --set how=hang => completed no `write` for 2 s
-         1 {audit} -w register --set how=refuse => (read-only)
-         0 {audit} -w unique-ids
-         1 {audit} -w unique-ids --set how=refuse => completed no `generate`
-         0 {audit} -w own
-         1 {audit} -w own --set how=hang => completed no `write`
-         1 {audit} -w own --set how=refuse => declare the operation `refusable`"
+        "1 {audit} -w register --set how=hang => completed no `write` for 2 s
+         1 {audit} -w unique-ids --set how=refuse => completed no `generate`"
+    ));
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_worn_copy_decides_whether_a_refusal_is_excused() {
+    let audit = format!("{AUDIT} --virtual-time --shrink off -w own");
+    register("").run_all(&format!(
+        "1 {audit} --set how=refuse => declare the operation `refusable`
+         0 {audit} --set how=sell-out => also happens without faults
+         0 replay => identical"
     ));
 }
 
@@ -140,7 +146,10 @@ fn a_shrunk_run_draws_its_own_new_writes() {
          0 keep"
     ));
     let kept = std::fs::read_to_string(place.path().join("tribunal-regressions.txt")).unwrap();
-    assert_eq!(kept.matches("\"write\"").count(), 1, "{kept}");
+    assert!(
+        kept.contains("symptom write") && !kept.contains(" call "),
+        "{kept}"
+    );
 }
 
 #[needs(ptrace)]

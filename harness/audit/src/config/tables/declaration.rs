@@ -12,7 +12,7 @@ pub(crate) struct DeclarationTable {
     /// `[["r", 1, null], ["w", 2, 3]]`, and reads if all of them are `"r"`.
     effect: DeclaredEffect,
     /// With `true`, `fail` is an answer to a final operation. With `false`, a system that only refuses it after the
-    /// faults hangs, even if it gave that error before them. Default: `true` for a compare-and-set.
+    /// faults hangs, even if a copy without faults refuses it too. Default: `true` for a compare-and-set.
     refusable: Option<bool>,
     /// Whether a call may be made again with the same key and value: to retry a final operation, or as a probe after a
     /// program's list has ended.

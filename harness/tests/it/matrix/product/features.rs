@@ -225,6 +225,11 @@ pub(super) fn down_max(project: &Project) -> Option<Outcome> {
     Some(project.audit(""))
 }
 
+pub(super) fn tolerates(project: &Project) -> Option<Outcome> {
+    project.edit("[faults]", "[faults]\ntolerates = 'minority'");
+    Some(project.audit(""))
+}
+
 /// Lets a relay join and leave. The members are the files in a folder.
 pub(super) fn membership(project: &Project) -> Option<Outcome> {
     let nodes = project.mistake.nodes;

@@ -4,6 +4,7 @@ use tribunal_test_needs::needs;
 
 use super::draw;
 use crate::passes::progress::{AUDIT, restart, store};
+use crate::support::volume;
 
 const CASES: u64 = 4;
 
@@ -25,7 +26,7 @@ const JUMP: &str = "[[schedule]]\nfault = 'clock:bump'\nof = 'n1'\nat = '1s'\nfo
 fn neither_more_seeds_nor_waivers_hide_a_part_that_has_stopped() {
     let place = store("");
     let subject = place.read("parts.toml");
-    for case in 0..CASES {
+    for case in (0..CASES).step_by(volume::stride()) {
         let mut draw = draw(case);
         let (stop, node) = (STOPS[case as usize], draw.pick(&["n1", "n2", "n3"]));
         let (first, jump) = (draw.below(1_000), draw.pick(&["", JUMP]));

@@ -114,7 +114,7 @@ impl Recovery<'_> {
         for outages in plan.outage_plans(members) {
             let is_promise_open = !Demand::new(&outages, &self.record().baseline).is_promise_kept;
             let is_wanted = is_promise_open || is_due && (is_full || is_sampled(outages.replicas));
-            if is_wanted && self.record().failures().next().is_none() {
+            if is_wanted {
                 self.cluster.clients.asks_all_nodes = true;
                 outages::examine(self, &outages, hints);
             }

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::{Context, Generator, Next, Update};
-use tribunal_engine::recovery::{Blame, Part, Work};
+use tribunal_engine::recovery::{Part, Stall, Work};
 
 use crate::Time;
 use crate::server::cluster::context::RunContext;
@@ -69,8 +69,7 @@ pub(crate) fn should_give_up(run: &mut RunContext, nodes: &mut Nodes) -> bool {
         return false;
     }
 
-    let mut stalls = run.recovery.stalls.iter();
-    let has_stalled = stalls.any(|it| it.work.blame == Blame::Certain && it.limit_us.is_some());
+    let has_stalled = run.recovery.stalls.iter().any(Stall::is_proven);
     run.waiting.is_abandoned |= is_over(run, nodes)
         || has_stalled && can_prove_stall(run) && fault_for_operator(run, nodes).is_none()
         || !std::mem::replace(&mut run.waiting.was_checked, true)

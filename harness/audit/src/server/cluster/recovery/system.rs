@@ -3,7 +3,7 @@
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
 use tribunal_engine::plan::nemesis::Fault;
-use tribunal_engine::recovery::{Ended, Hold, Job, Part, Pool, Record, Recoverable, Stall, Work};
+use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::{Recovery, patience};
@@ -42,20 +42,16 @@ impl Recoverable for Recovery<'_> {
 
     fn can_probe(&self) -> bool {
         let Cluster { run, nodes, .. } = &*self.cluster;
-        let is_down = |it: &Work| {
-            it.nodes.is_empty() && matches!(it.part, Part::FinalReads | Part::Operation(_))
-        };
-        self.is_running() && !patience::is_over(run, nodes) && !run.recovery.failures().any(is_down)
+        self.is_running() && !patience::is_over(run, nodes) && !run.recovery.is_down()
     }
 
     fn members(&self) -> NodeSet {
         let Cluster { run, nodes, .. } = &*self.cluster;
         let running =
             NodeSet::from_iter(nodes.iter().filter(|it| !it.has_completed).map(|it| it.id));
-        let stalled = run.recovery.failures().flat_map(|it| it.nodes.iter());
         running
             .without(run.membership.outside())
-            .without(stalled.collect())
+            .without(run.recovery.stalled())
     }
 
     fn threads_at(&self, node: NodeId) -> Vec<usize> {
