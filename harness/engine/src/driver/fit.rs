@@ -14,6 +14,8 @@ pub struct SubjectFile {
     /// The workloads that its client supports.
     pub workloads: Vec<&'static str>,
     pub layout: Layout,
+    /// The length of the longest fault, if it limits that.
+    pub fault_max_us: Option<u64>,
     /// The properties that every run checks, although its verdict names them only if they are violated.
     pub implicit_properties: &'static [&'static str],
     /// True if the size of the cluster comes from `--nodes`.

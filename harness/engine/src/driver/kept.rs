@@ -5,13 +5,13 @@ use tribunal_checkers::Answer;
 
 use super::fit::{Obstacle, SubjectFile, fit};
 use super::unchecked::unchecked;
-use super::{Driver, KeptRun, Phase};
+use super::{Driver, KeptRun, Phase, Test};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{
     Checks, Injected, Needs, Regression, Rerun, Standing, State, Symptom, assertion_named, damage,
     known_in,
 };
-use crate::investigate::shrink::{Budget, search_near};
+use crate::investigate::shrink::{Allowance, Budget, search_near};
 use crate::investigate::{Effort, Investigator};
 use crate::judge::Outcomes;
 use crate::judge::violated::Violated;
@@ -21,6 +21,12 @@ use crate::subject::{Repeat, Subject};
 use crate::util::command::of_trace;
 use crate::util::deadline::Deadline;
 
+/// The default number of runs near a script.
+const NEARBY_RUNS: usize = 36;
+
+/// All kept failures together get one in this many of the runs or seconds of a sweep.
+const SHARE: u32 = 10;
+
 /// The kept and accepted failures of a test.
 #[derive(Default)]
 pub struct Kept {
@@ -28,8 +34,8 @@ pub struct Kept {
     pub test: String,
     pub entries: Vec<Regression>,
     pub subject_file: Option<SubjectFile>,
-    /// The number of runs near each script.
-    pub nearby_runs: usize,
+    /// The number of runs near each script, if the user has set it.
+    pub nearby_runs: Option<usize>,
     /// True if entries that were never shrunk should learn which faults they need.
     pub refines: bool,
 }
@@ -149,6 +155,31 @@ impl Kept {
             needs: Some(needs),
             ..entry.clone()
         })
+    }
+}
+
+impl Test<'_> {
+    /// Returns the limits for the runs near one script, from now on.
+    fn allowance(&self) -> Allowance {
+        let file = self.kept.subject_file.as_ref();
+        let complete = Allowance {
+            outage_max_us: file.and_then(|it| it.fault_max_us).unwrap_or(u64::MAX),
+            ..Allowance::of(self.kept.nearby_runs.unwrap_or(NEARBY_RUNS))
+        };
+
+        let (seeds, runs) = (&self.options.seeds, self.requested.quota.runs);
+        if self.kept.nearby_runs.is_some() || runs == Some(0) {
+            return complete;
+        }
+
+        let scripts = self.kept.entries.iter().filter(|it| it.script.is_some());
+        let shares = SHARE * scripts.count().max(1) as u32;
+        let runs = runs.unwrap_or(seeds.end.saturating_sub(seeds.start));
+        Allowance {
+            share: usize::try_from(runs / u64::from(shares)).unwrap_or(NEARBY_RUNS),
+            deadline: self.options.budget.map(|it| Deadline::in_time(it / shares)),
+            ..complete
+        }
     }
 }
 
@@ -288,8 +319,8 @@ impl Driver<'_> {
         };
 
         if let (Some(script), Repeat::Script(scripted)) = (script, subject.repeat()) {
-            let count = self.test.kept.nearby_runs;
-            let nearby = search_near(scripted, (entry.seed, script), count, &fails, &stop);
+            let allowance = self.test.allowance();
+            let nearby = search_near(scripted, (entry.seed, script), allowance, &fails, &stop);
             standing.state = nearby.state;
             standing.evidence = nearby.evidence;
             return (standing, nearby.run, Some(nearby.script), nearby.checks);

@@ -13,11 +13,12 @@ mod excerpts;
 mod gaps;
 mod nearby;
 mod odds;
+mod pace;
 mod rounds;
 mod trials;
 
 pub use crate::subject::shrinking::Budget;
-pub use nearby::{Nearby, search_near};
+pub use nearby::{Allowance, Nearby, search_near};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize};

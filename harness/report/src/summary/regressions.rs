@@ -85,19 +85,21 @@ fn state(standing: &Standing) -> String {
         }
         State::SeedPasses => "its seed no longer fails".to_owned(),
         State::Passes {
-            runs, undecided: 0, ..
-        } => format!("no longer fails in {}", nearby(runs)),
-        State::Passes {
             runs,
             undecided,
+            left_out,
             why,
         } => {
-            let why = why.as_ref().and_then(|it| it.lines().next());
-            format!(
-                "no longer fails in {}, but may in {undecided} more without a verdict ({})",
-                nearby(runs),
-                why.unwrap_or("no reason was recorded")
-            )
+            let mut text = format!("no longer fails in {}", nearby(runs));
+            if *undecided > 0 {
+                let why = why.as_ref().and_then(|it| it.lines().next());
+                let why = why.unwrap_or("no reason was recorded");
+                text += &format!(", but may in {undecided} more without a verdict ({why})");
+            }
+            if *left_out > 0 {
+                text += &format!("; `--runs 0` makes {left_out} more");
+            }
+            text
         }
         State::NotRecovered { node } => format!("no violation, but {node} did not recover"),
         State::FailsDifferently => "fails in another way".to_owned(),

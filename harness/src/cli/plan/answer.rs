@@ -154,9 +154,9 @@ pub(crate) struct RegressionArgs {
     )]
     pub(crate) file: Option<PathBuf>,
 
-    /// Number of runs near each kept failure
-    #[arg(long, value_name = "N", default_value = "36", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
-    pub(crate) nearby_runs: u16,
+    /// Number of runs near each kept failure [default: 36, or fewer before a short search]
+    #[arg(long, value_name = "N", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) nearby_runs: Option<u16>,
 
     /// The name of the Rust test that runs this command
     #[arg(skip)]

@@ -205,6 +205,45 @@ at 0.1 call [0,"write","x",1]"#;
     ));
 }
 
+#[needs(python3, ptrace)]
+#[test]
+fn a_kept_failure_waits_for_a_slow_start() {
+    let server = "import socket, sys, time
+ready, data = time.time() + 8, {}
+for peer, _ in iter(socket.create_server(('127.0.0.1', int(sys.argv[1]))).accept, None):
+    words = peer.recv(99).split()
+    if time.time() < ready:
+        peer.sendall(b'ERR not ready\\n')
+    elif words[2:]:
+        if sys.argv[2] == 'yes': data[words[1]] = words[2]
+        peer.sendall(b'OK\\n')
+    elif words:
+        peer.sendall(data.get(words[1], b'null') + b'\\n')
+    peer.close()";
+    let subject = r#"nodes = 1
+parameters.stores = "yes"
+node.command = ["python3", "-S", "{here}/server.py", "{listen}", "{stores}"]
+client = { tcp = "{host}:{port}", definite = ["not ready"] }
+operation.write.request = ["SET {key} {value}"]
+operation.read.request = ["GET {key}"]"#;
+    let entry = r#"0 store.toml
+failure a1
+violates linearizability
+symptom stale or inconsistent result
+needs no fault
+at 0.1 call [0,"write","x",1]
+at 0.2 call [0,"read","x",null]"#;
+
+    let place = Place::with("server.py", server);
+    place.write("store.toml", subject);
+    place.write(FILE, entry);
+    let audit = "audit store.toml --virtual-time --runs 0 --nearby-runs 1 --shrink off";
+    place.run_all(&format!(
+        "0 {audit} => no longer fails
+         1 {audit} --set stores=no => still fails"
+    ));
+}
+
 #[needs(cc, ptrace)]
 #[test]
 fn a_search_does_not_repeat_a_warm_up_that_ends_its_run() {

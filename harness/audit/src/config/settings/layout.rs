@@ -236,6 +236,12 @@ impl Settings {
         }
     }
 
+    /// Returns the length of the longest fault, if the file limits that.
+    pub fn fault_max_us(&self) -> Option<u64> {
+        let is_limited = self.tables.faults.last_ms.is_some();
+        is_limited.then_some(self.pace.fault_us.1)
+    }
+
     /// Returns whether the file describes a second version of a node.
     pub fn has_upgrade(&self, node: NodeId) -> bool {
         self.group_of(node).upgrade.is_some()

@@ -31,6 +31,9 @@ pub enum State {
     Passes {
         runs: usize,
         undecided: usize,
+        /// The number of runs that did not fit into its share of the budget.
+        #[serde(default)]
+        left_out: usize,
         /// The reason why the last of the `undecided` runs has no verdict.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         why: Option<String>,

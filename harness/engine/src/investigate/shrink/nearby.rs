@@ -2,16 +2,18 @@
 //!
 //! For example, a script cuts off the leader n1. With one more log line, n3 wins the first election, and the script
 //! passes. So further runs let the nodes swap roles, draw other random numbers, stretch the time, and
-//! replace the operations by the usual workload.
+//! replace the operations by the usual workload. If the program has become slower, the script is also
+//! [fitted](super::pace) to it.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_core::draw::Draw;
 use tribunal_histories::{History, NodeId, Outcome};
 
 use super::cuts::{AFTERMATH_US, LONG_WARM_UP, renamings};
+use super::pace::Pace;
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
 use crate::judge::Outcomes;
@@ -24,6 +26,10 @@ use crate::plan::script::{Script, ScriptedOperation};
 use crate::plan::stream::Stream;
 use crate::run::coverage::{Operations, TRIES};
 use crate::subject::{Attempt, Observed, Scripted};
+use crate::util::deadline::Deadline;
+
+/// The fewest runs of a search that is cut short. They give three nodes their roles in every order.
+const RUNS_MIN: usize = 6;
 
 /// The result of [`search_near`].
 #[derive(Debug)]
@@ -38,90 +44,262 @@ pub struct Nearby {
     pub checks: Checks,
 }
 
-/// Runs a script and then variants of it, up to `count` in all, until one `fails`. The subject [keeps](Scripted::keep)
-/// that run, or else the first in which a node did not recover, or else the first.
+/// The limits on the runs near a script.
+#[derive(Clone, Copy, Debug)]
+pub struct Allowance {
+    /// The number of runs of a complete search.
+    pub runs: usize,
+    /// The number of runs and the time after which a search that passes so far is cut short.
+    pub share: usize,
+    pub deadline: Option<Deadline>,
+    /// The length beyond which a fitted script may not extend an outage.
+    pub outage_max_us: u64,
+}
+
+impl Allowance {
+    /// Allows a complete search of this many runs.
+    pub fn of(runs: usize) -> Self {
+        Self {
+            runs,
+            share: runs,
+            deadline: None,
+            outage_max_us: u64::MAX,
+        }
+    }
+}
+
+/// Runs a script and then variants of it, until one `fails`. The subject [keeps](Scripted::keep) that run, or else the
+/// first in which a node did not recover, or else the first.
 ///
 /// Variants only add to the evidence of the script itself. If that has no verdict, neither has the failure. The
-/// exception is a script whose operations were all refused, because another node leads now: then a variant that only
-/// renames the nodes stands for it.
+/// exception is a script whose operations were refused, because another node leads now or the program has become
+/// slower: then a variant that only renames the nodes or fits the times stands for it.
 pub fn search_near(
     subject: &dyn Scripted,
     (seed, script): (u64, &Script),
-    count: usize,
+    allowance: Allowance,
     fails: &(dyn Fn(&Outcomes) -> bool + Sync),
     stop: &dyn Fn() -> bool,
 ) -> Nearby {
-    let original = Outcomes::new(seed, History::default(), Verdict::merge("run", Vec::new()));
-    let seen = Mutex::new(Seen::default());
-    let lock = || seen.lock().unwrap_or_else(PoisonError::into_inner);
-    let declarations = subject.declarations();
-    let affinity = subject.cluster().map(|it| script.affinity(it));
-    let variant = |number: usize| {
-        if number == count {
-            with_later_read(script, declarations, number)
+    let search = |scripts, is_fitted| Search {
+        subject,
+        original: Outcomes::new(seed, History::default(), Verdict::merge("run", Vec::new())),
+        scripts,
+        is_fitted,
+        allowance,
+        fails,
+        seen: Mutex::default(),
+        done: 0,
+        found: None,
+    };
+
+    let mut stored = search(vec![script.clone()], false);
+    stored.run_first(stop);
+    let pace = stored.measure_pace(stop);
+    let is_outrun = pace.is_some_and(|it| it.is_outrun_by(script, subject.declarations()));
+    let scripts = pace
+        .map(|it| it.fit(script, allowance.outage_max_us))
+        .unwrap_or_default();
+
+    if !is_outrun || scripts.is_empty() {
+        stored.run_variants(allowance.runs, stop);
+    }
+    if stored.found.is_some() || scripts.is_empty() {
+        return stored.finish(stop);
+    }
+
+    let mut fitted = search(scripts, true);
+    fitted.run_first(stop);
+    if is_outrun || stored.may_be_too_early() {
+        fitted.run_variants(allowance.runs, stop);
+        return fitted.finish(stop);
+    }
+
+    // The script may pass only because its faults have become too short.
+    fitted.run_variants(fitted.renamed().min(allowance.runs), stop);
+    match fitted.found {
+        Some(_) => fitted.finish(stop),
+        None => stored.finish(stop),
+    }
+}
+
+/// The runs near a stored script, or near its fitted forms, which take turns.
+struct Search<'a> {
+    subject: &'a dyn Scripted,
+    original: Outcomes,
+    scripts: Vec<Script>,
+    is_fitted: bool,
+    allowance: Allowance,
+    fails: &'a (dyn Fn(&Outcomes) -> bool + Sync),
+    seen: Mutex<Seen>,
+    /// The number of variants that have run.
+    done: usize,
+    found: Option<(Attempt, Outcomes)>,
+}
+
+impl Search<'_> {
+    fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn nodes(&self) -> usize {
+        self.subject.cluster().map_or(1, |it| it.nodes)
+    }
+
+    /// Returns the number of variants that only rename nodes. They come first.
+    fn renamed(&self) -> usize {
+        self.scripts.len() * renamings(self.nodes()).len()
+    }
+
+    /// Returns the number of its first attempt. Those of the stored script come first.
+    fn first_attempt(&self) -> usize {
+        usize::from(self.is_fitted) * (self.allowance.runs + 1)
+    }
+
+    /// Returns a numbered variant. The number after the last is that of the first script with a later read.
+    fn variant(&self, number: usize) -> (Script, Attempt) {
+        let declarations = self.subject.declarations();
+        let script = &self.scripts[number % self.scripts.len()];
+        let affinity = self.subject.cluster().map(|it| script.affinity(it));
+
+        let (script, mut attempt) = if number == self.allowance.runs {
+            with_later_read(&self.scripts[0], declarations, number)
+        } else if number < self.renamed() {
+            variant(script, declarations, number / self.scripts.len(), affinity)
         } else {
             variant(script, declarations, number, affinity)
-        }
-    };
-    let trial = |number: usize, cancelled: &dyn Fn() -> bool| {
-        let (script, attempt) = variant(number);
+        };
+        attempt.number = self.first_attempt() + number;
+        (script, attempt)
+    }
+
+    /// Runs a variant, and returns the run if it fails.
+    fn trial(&self, number: usize, stop: &dyn Fn() -> bool) -> Option<(Attempt, Outcomes)> {
+        let (subject, seed) = (self.subject, self.original.seed);
+        let (script, attempt) = self.variant(number);
         let Observed {
             outcomes: run,
             evidence,
             ..
-        } = subject.run_script(&original, &script, attempt, cancelled)?;
-        if fails(&run) {
+        } = subject.run_script(&self.original, &script, attempt, stop)?;
+        if (self.fails)(&run) {
             return Some((attempt, run));
         }
-        lock().count_operations(subject, &run);
-        lock().add(number, &run, evidence, subject.script_of(seed, attempt));
+
+        let happened = subject.script_of(seed, attempt);
+        self.seen().count_operations(subject, &run);
+        self.seen().add(number, &run, evidence, happened);
         if subject.has_real_programs()
             && let Some(node) = unrecovered_node(&run, &script)
         {
-            lock().unrecovered.insert((number, node));
+            self.seen().unrecovered.insert((number, node));
         } else if number > 0 {
             subject.discard(seed, attempt);
         }
+
+        if number == 0 {
+            self.seen().exact = Some(run);
+        }
         None
-    };
-
-    let mut found = trial(0, stop);
-    if found.is_none() && lock().lacks_success {
-        found = trial(count, stop);
-    }
-    let is_exact_valid = !lock().valid.is_empty();
-    if found.is_none() && lock().has_started {
-        found = in_parallel(subject.jobs(), count - 1, stop, &|index, cancelled| {
-            trial(index + 1, cancelled)
-        })
-        .map(|it| it.1);
     }
 
-    let unrecovered = lock().unrecovered.first().copied();
-    let failing = found.as_ref().map(|it| it.0.number);
-    let (mut shown, attempt) = variant(failing.or(unrecovered.map(|it| it.0)).unwrap_or(0));
-    if shown.workload_until_us.is_some() {
-        shown = subject.script_of(seed, attempt).unwrap_or(shown);
+    /// Runs the first script as it is.
+    fn run_first(&mut self, stop: &dyn Fn() -> bool) {
+        (self.found, self.done) = (self.trial(0, stop), 1);
+        if self.found.is_none() && self.seen().lacks_success {
+            self.found = self.trial(self.allowance.runs, stop);
+        }
     }
-    subject.keep(seed, Some(attempt));
 
-    let seen = lock();
-    let renamed = renamings(subject.cluster().map_or(1, |it| it.nodes)).len();
-    let is_exact_valid =
-        is_exact_valid || seen.is_exact_refused && seen.valid.range(..renamed).next().is_some();
-    let state = match found {
-        Some(_) => State::Fails,
-        None if stop() => State::Undecided {
-            why: "interrupted".to_owned(),
-        },
-        None => seen.state(script, count, is_exact_valid),
-    };
-    Nearby {
-        state,
-        run: found.map_or(original, |it| it.1),
-        script: shown,
-        evidence: seen.evidence.clone(),
-        checks: seen.checks.clone(),
+    /// Runs the variants below `count`, as far as the allowance goes. Only a pass is cut short.
+    fn run_variants(&mut self, count: usize, stop: &dyn Fn() -> bool) {
+        let Allowance {
+            share, deadline, ..
+        } = self.allowance;
+        let least = RUNS_MIN.max(self.scripts.len() * self.nodes());
+        let jobs = self.subject.jobs();
+
+        while self.found.is_none() && self.seen().has_started && !stop() {
+            let until = match deadline {
+                _ if self.done < least => least,
+                _ if !matches!(self.state(), State::Passes { .. }) => self.done + least,
+                Some(deadline) if deadline.is_over() => return,
+                Some(_) => share.min(self.done + jobs),
+                None => share,
+            };
+            let batch = until.min(count).saturating_sub(self.done);
+            if batch == 0 {
+                return;
+            }
+
+            let found = in_parallel(jobs, batch, stop, &|index, cancelled| {
+                self.trial(self.done + index, cancelled)
+            });
+            self.found = found.map(|it| it.1);
+            self.done += batch;
+        }
+    }
+
+    /// Measures the program, unless the first run has settled the matter.
+    fn measure_pace(&self, stop: &dyn Fn() -> bool) -> Option<Pace> {
+        let (seen, script) = (self.seen(), &self.scripts[0]);
+        let exact = seen.exact.as_ref()?;
+        let is_settled =
+            self.found.is_some() || self.allowance.runs == 1 && !seen.lacks_service(script);
+        if is_settled || !seen.has_started || !self.subject.has_real_programs() {
+            return None;
+        }
+
+        Pace::measure(self.subject, script, exact, stop)
+    }
+
+    /// Returns whether a slower program would explain why the runs prove nothing.
+    fn may_be_too_early(&self) -> bool {
+        match self.state() {
+            State::NotTriggered { .. } => true,
+            State::Undecided { .. } => self.seen().lacks_service(&self.scripts[0]),
+            _ => false,
+        }
+    }
+
+    /// Returns what the runs so far have shown, if none has failed.
+    fn state(&self) -> State {
+        let (seen, script, runs) = (self.seen(), &self.scripts[0], self.allowance.runs);
+        let is_refused = seen.is_exact_refused || self.is_fitted && seen.lacks_service(script);
+        let stand_ins = if is_refused { self.renamed() } else { 1 };
+
+        let is_exact_valid = seen.valid.iter().any(|it| *it < stand_ins || *it == runs);
+        seen.state(script, self.done, runs - self.done, is_exact_valid)
+    }
+
+    /// Keeps the run that decides, and returns the result.
+    fn finish(self, stop: &dyn Fn() -> bool) -> Nearby {
+        let seed = self.original.seed;
+        let number = match &self.found {
+            Some((attempt, _)) => attempt.number - self.first_attempt(),
+            None => self.seen().unrecovered.first().map_or(0, |it| it.0),
+        };
+        let (mut script, attempt) = self.variant(number);
+        if script.workload_until_us.is_some() {
+            script = self.subject.script_of(seed, attempt).unwrap_or(script);
+        }
+        self.subject.keep(seed, Some(attempt));
+
+        let state = match self.found {
+            Some(_) => State::Fails,
+            None if stop() => State::Undecided {
+                why: "interrupted".to_owned(),
+            },
+            None => self.state(),
+        };
+        let seen = std::mem::take(&mut *self.seen());
+        Nearby {
+            state,
+            run: self.found.map_or(self.original, |it| it.1),
+            script,
+            evidence: seen.evidence,
+            checks: seen.checks,
+        }
     }
 }
 
@@ -174,6 +352,8 @@ fn member_changes(script: &Script) -> usize {
 #[derive(Default)]
 struct Seen {
     has_started: bool,
+    /// The run of the script itself.
+    exact: Option<Outcomes>,
     /// True if the last run has no verdict, and some of its operations did not succeed.
     lacks_success: bool,
     /// True if the script itself has operations, and all of them were refused.
@@ -193,6 +373,14 @@ struct Seen {
 }
 
 impl Seen {
+    /// Returns whether an operation of the script itself, or else the first after it, did not succeed.
+    fn lacks_service(&self, script: &Script) -> bool {
+        let operations = self.exact.iter().flat_map(|it| it.history.operations());
+        operations
+            .take(script.operations.len().max(1))
+            .any(|it| it.outcome != Outcome::Ok)
+    }
+
     /// Counts the reads and updates of a run, apart from those that a healthy system may refuse.
     fn count_operations(&mut self, subject: &dyn Scripted, run: &Outcomes) {
         if !subject.has_real_programs() {
@@ -253,7 +441,7 @@ impl Seen {
     }
 
     /// Returns what `count` runs without a failure have shown.
-    fn state(&self, script: &Script, count: usize, is_exact_valid: bool) -> State {
+    fn state(&self, script: &Script, count: usize, left_out: usize, is_exact_valid: bool) -> State {
         if !is_exact_valid || 4 * self.valid.len() < count {
             let first = self.reasons.first();
             let first = first.filter(|it| is_exact_valid || it.0 == 0);
@@ -283,6 +471,7 @@ impl Seen {
             None => State::Passes {
                 runs: self.valid.len(),
                 undecided: count - self.valid.len(),
+                left_out,
                 why: self.reasons.last().map(|(_, why)| why.clone()),
             },
         }
@@ -402,3 +591,6 @@ fn repeat_last_read(parts: &mut Vec<Part>, declarations: Declarations, rng: &mut
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

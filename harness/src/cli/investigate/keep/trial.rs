@@ -48,7 +48,7 @@ pub(super) fn run(
     };
     job.answer.report.out.clone_from(&out);
     job.answer.report.message_format = MessageFormat::Json;
-    job.answer.regressions.nearby_runs = RUNS;
+    job.answer.regressions.nearby_runs = Some(RUNS);
     job.answer.regressions.replaying = true;
     job.only_kept(&path)?;
 

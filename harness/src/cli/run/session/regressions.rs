@@ -97,7 +97,7 @@ impl Regressions {
             test,
             entries,
             subject_file: None,
-            nearby_runs: flags.nearby_runs.into(),
+            nearby_runs: flags.nearby_runs.map(usize::from),
             refines: flags.replaying && answer.shrink != Effort::Off,
         };
         Ok(Self { path, kept, others })

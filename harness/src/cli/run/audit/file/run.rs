@@ -182,6 +182,7 @@ impl Args {
             database_flags: flags.into_iter().map(with_value).collect(),
             workloads: plan.settings.workload_names(),
             layout,
+            fault_max_us: plan.settings.fault_max_us(),
             implicit_properties: IMPLICIT_PROPERTIES,
             has_nodes_flag: self.nodes.is_some(),
             lacks_virtual_time: clock.fallback().is_some() && !self.pcap,
