@@ -7,10 +7,16 @@ use tribunal_histories::{NodeId, NodeSet};
 use super::audit::{Audit, ORDERS, Orders, verdict_of};
 use super::store::{Followers, Habits, Mistake};
 
-const SEEDS: u64 = 2_000;
-
 /// The largest share of correct stores that may be unknown, so that no law holds by never deciding.
 const UNKNOWN_PERCENT_MAX: u64 = 3;
+
+fn seeds() -> u64 {
+    if std::env::var_os("FULL_VOLUME").is_some() {
+        10_000
+    } else {
+        1_000
+    }
+}
 
 fn draw(seed: u64) -> Draw {
     Draw::keyed(seed, Domain::Swarm, 0, 0)
@@ -126,28 +132,28 @@ fn holds(seeds: u64, mut objection: impl FnMut(u64) -> Option<String>) {
         found.is_empty(),
         "{} seeds fail:\n{}",
         found.len(),
-        found[..found.len().min(12)].join("\n\n")
+        found[..found.len().min(5)].join("\n\n")
     );
 }
 
 #[test]
 fn a_correct_store_is_never_invalid() {
     let mut unknown = 0;
-    holds(SEEDS, |seed| {
+    holds(seeds(), |seed| {
         let audit = correct(&mut draw(seed));
         let judged = audit.run(seed);
         unknown += u64::from(judged.answer() == Answer::Unknown);
         (judged.answer() == Answer::Invalid).then(|| format!("{audit:?}\n{}", judged.report()))
     });
     assert!(
-        100 * unknown <= UNKNOWN_PERCENT_MAX * SEEDS,
+        100 * unknown <= UNKNOWN_PERCENT_MAX * seeds(),
         "{unknown} are unknown"
     );
 }
 
 #[test]
 fn a_store_with_a_part_that_stops_is_never_valid() {
-    holds(SEEDS, |seed| {
+    holds(seeds(), |seed| {
         let audit = broken(&mut draw(seed));
         let judged = audit.run(seed);
         (judged.answer() == Answer::Valid).then(|| format!("{audit:?}\n{}", judged.report()))
@@ -156,7 +162,7 @@ fn a_store_with_a_part_that_stops_is_never_valid() {
 
 #[test]
 fn names_change_no_verdict() {
-    holds(SEEDS / 2, |seed| {
+    holds(seeds() / 4, |seed| {
         let mut draw = draw(seed);
         let mut audit = if seed % 2 == 0 {
             correct(&mut draw)
@@ -189,7 +195,7 @@ fn names_change_no_verdict() {
 
 #[test]
 fn more_runs_never_erase_a_failure() {
-    holds(SEEDS / 4, |seed| {
+    holds(seeds() / 8, |seed| {
         let mut draw = draw(seed);
         let mut audit = broken(&mut draw);
         // Its refusals are only an omission, which a sum of runs must keep.
