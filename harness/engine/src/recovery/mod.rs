@@ -40,6 +40,7 @@ mod system;
 #[cfg(test)]
 mod tests;
 mod unused;
+mod verdict;
 mod work;
 mod workload;
 pub mod worn;

@@ -1,0 +1,56 @@
+//! The verdict on a stall, for a subject that has no logs or threads to add.
+
+use tribunal_checkers::{Counterexample, Judgement, Verdict};
+use tribunal_histories::NodeId;
+
+use super::work::{Blame, Stall};
+use crate::judge::{LIVENESS, with_signature};
+
+impl Stall {
+    /// Judges it, with these names of nodes. `doubt` is the subject's reason why a stall proves nothing, if it has one.
+    pub fn verdict(&self, name: impl Fn(NodeId) -> String, doubt: Option<&str>) -> Verdict {
+        let work = &self.work;
+        let who = if work.nodes.is_empty() {
+            "the cluster".to_owned()
+        } else {
+            let names = Vec::from_iter(work.nodes.iter().map(name)).join(" and ");
+            names.replacen(" and ", ", ", work.nodes.len().saturating_sub(2))
+        };
+        let duration = self
+            .limit_us
+            .map_or(String::new(), |it| format!(" for {} s", it as f64 / 1e6));
+        let detail = work
+            .detail
+            .as_ref()
+            .map_or(String::new(), |it| format!(" ({it})"));
+        let what = format!(
+            "{who} {}{duration} after all faults had ended{detail}",
+            work.part.failure()
+        );
+
+        let doubt = doubt.or(match (self.limit_us, &work.blame) {
+            (None, _) => Some("the workload had no operation left to try for longer"),
+            (_, Blame::Certain) => None,
+            _ => Some("the roles of the nodes or their data may explain that"),
+        });
+        if let Some(doubt) = doubt {
+            let left = vec!["whether the system recovers".to_owned()];
+            return Verdict::unknown(LIVENESS, format!("{what}; {doubt}"), left);
+        }
+
+        let counterexample = Counterexample::Cluster {
+            step: 0,
+            nodes: work.nodes.iter().collect(),
+        };
+        let because = "These operations came after the last one shown, one at a time.".to_owned();
+        let verdict = Verdict::new(
+            LIVENESS,
+            Judgement::Invalid { counterexample },
+            vec![what, because],
+        );
+        match work.signature() {
+            Some(signature) => with_signature(verdict, &signature),
+            None => verdict,
+        }
+    }
+}
