@@ -1,4 +1,4 @@
-//! Tracks whether a service has recovered from the faults.
+//! Tracks whether a service responds after the faults, which decides when its history ends.
 //!
 //! For example, after the faults `Get` succeeds again but every `Put` times out. The service is then not live, although
 //! some operation succeeds. Clients keep sending operations of the missing kinds until the time is up.
@@ -110,11 +110,16 @@ impl Liveness {
     pub(super) fn missing(&self) -> Option<Missing<'_>> {
         if !self.is_serving() {
             let has_succeeded = self.kinds.values().any(|responses| responses.has_succeeded);
-            return Some(if has_succeeded {
-                Missing::Recovery("")
-            } else {
-                Missing::Success("")
-            });
+            if !has_succeeded {
+                return Some(Missing::Success(""));
+            }
+            if self
+                .kinds
+                .values()
+                .all(|it| it.recovery < Recovery::Refused)
+            {
+                return Some(Missing::Recovery(""));
+            }
         }
 
         let kinds = self.kinds.iter().filter_map(|(kind, responses)| {
@@ -134,6 +139,11 @@ impl Liveness {
             .chain(exiting.map(|(node, (_, result))| Missing::Start(*node, result)))
             .chain(silent.map(|node| Missing::Node(*node)))
             .min_by_key(|missing| !matches!(missing, Missing::Recovery(_)))
+    }
+
+    /// Returns whether operations that have succeeded get no response any more.
+    pub(super) fn is_violated(&self) -> bool {
+        matches!(self.missing(), Some(Missing::Recovery(_)))
     }
 
     fn is_serving(&self) -> bool {

@@ -16,7 +16,7 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
@@ -24,6 +24,7 @@ use tribunal_engine::plan::nemesis::{
     AllowedFaults, Capability, Nemesis, Pace, Selection, Topology,
 };
 use tribunal_engine::plan::script::Script;
+use tribunal_engine::recovery::Baseline;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::callbacks::{Client, Failed, Node};
@@ -95,6 +96,15 @@ pub(super) struct Plan<S: Spec> {
     pub(super) panics: Tolerated,
     /// True if the guide adds branches to the seeds.
     pub(super) is_search: bool,
+    /// It is set before the first run, so a world without it is that copy.
+    pub(super) fresh_copy: OnceLock<FreshCopy>,
+}
+
+/// The kinds of operations that succeed without faults, and at how many nodes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FreshCopy {
+    pub(super) kinds: Vec<&'static str>,
+    pub(super) baseline: Baseline,
 }
 
 impl<S: Spec> Default for Plan<S> {
@@ -108,6 +118,7 @@ impl<S: Spec> Default for Plan<S> {
             faults: Selection::Swarm,
             panics: Tolerated::default(),
             is_search: false,
+            fresh_copy: OnceLock::new(),
         }
     }
 }

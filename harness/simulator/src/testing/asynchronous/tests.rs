@@ -1,5 +1,6 @@
 //! Asynchronous code runs under faults, and whoever wrote it is told what is wrong.
 
+use std::cell::RefCell;
 use std::io::Result;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -265,18 +266,18 @@ fn a_service_that_does_not_come_back_is_not_live() {
     story::<STAYS_DOWN>("liveness");
 }
 
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct Nothing;
+
+impl Spec for Nothing {
+    type Op = Option<u64>;
+    type Ret = ();
+
+    fn apply(&mut self, _: &Option<u64>) {}
+}
+
 #[test]
 fn a_service_whose_writes_stop_working_is_not_live() {
-    #[derive(Clone, Default, PartialEq, Eq, Hash)]
-    struct Nothing;
-
-    impl Spec for Nothing {
-        type Op = Option<u64>;
-        type Ret = ();
-
-        fn apply(&mut self, _: &Option<u64>) {}
-    }
-
     let writes_until = |last: u64| {
         let call = move |_, op: Option<u64>| async move {
             if op.is_some_and(|number| number > last) {
@@ -306,6 +307,62 @@ fn a_service_whose_writes_stop_working_is_not_live() {
         never.reason == Reason::Unknown && never.contains("no `Some` succeeded"),
         "{never}"
     );
+}
+
+/// Simulates nodes that answer all reads. `accepts` decides on a write by its number, its node and that node's starts.
+fn with_writes(accepts: fn(u64, usize, u64) -> bool) -> std::result::Result<Covered, Failure> {
+    thread_local! {
+        static STARTS: RefCell<[u64; 3]> = RefCell::default();
+    }
+
+    let serve = |node: Node| async move {
+        STARTS.with_borrow_mut(|it| it[node.id.index()] += 1);
+        std::future::pending::<()>().await;
+    };
+    let call = move |client: Client, op: Option<u64>| async move {
+        let starts = STARTS.with_borrow(|it| it[client.node]);
+        let is_accepted = op.is_none_or(|it| accepts(it, client.node, starts));
+        is_accepted.then_some(()).ok_or(Failed::surely("no"))
+    };
+    simulate_async::<Nothing>()
+        .nodes(3, serve)
+        .clients(2, call)
+        .workload(|random| random.chance(0.5).then(|| random.unique()))
+        .faults("kill")
+        .seeds(0..4)
+        .run()
+}
+
+#[test]
+fn a_node_that_refuses_writes_after_its_restart_is_not_live() {
+    let one = with_writes(|_, node, starts| node != 1 || starts == 1);
+    let primary = with_writes(|_, node, starts| node == 0 && starts == 1);
+
+    for (result, who) in [(one, "n2"), (primary, "the cluster")] {
+        let failure = result.unwrap_err();
+        assert!(
+            matches!(failure.reason, Reason::Invalid { .. }),
+            "{failure}"
+        );
+        assert!(
+            failure.contains(&format!("{who} completed no `Some`")),
+            "{failure}"
+        );
+    }
+}
+
+#[test]
+fn refusals_that_need_no_fault_are_no_violation() {
+    with_writes(|_, node, _| node == 0).expect("followers may refuse");
+    with_writes(|number, _, _| number % 3 > 0).expect("a key may exist");
+    with_writes(|number, _, starts| starts == 1 || number % 7 == 0).expect("some writes succeed");
+
+    let sold_out = with_writes(|number, _, _| number < 50).unwrap_err();
+    assert_eq!(sold_out.reason, Reason::Unknown, "{sold_out}");
+
+    // The fresh copy ends before the stock does, so only a worn copy shows that.
+    let worn = with_writes(|number, _, starts| starts == 1 && number < 900).unwrap_err();
+    assert_eq!(worn.reason, Reason::Unknown, "{worn}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod branches;
 mod clients;
 mod hosts;
 mod judge;
+mod recovery;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,6 +19,7 @@ use madsim::time::{TimeHandle, sleep};
 use tribunal_checkers::{Recorder, Spec};
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::plan::script::Script;
+use tribunal_engine::recovery::Stall;
 use tribunal_engine::subject::Observed;
 use tribunal_engine::util::log;
 use tribunal_histories::NodeId;
@@ -39,12 +41,23 @@ const STACK_BYTES: usize = 16 << 20;
 
 /// Runs a seed, or a script of it. Returns the judged run and its own script.
 pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> (Observed, Script) {
+    recovery::examine_fresh_copy(plan);
+    simulate(plan, seed, rerun, World::outcome)
+}
+
+/// Runs a world on a new thread, and reads its result there.
+fn simulate<S: Spec, T: Send>(
+    plan: &Plan<S>,
+    seed: u64,
+    rerun: Option<&Rerun>,
+    result: fn(&World<S>) -> T,
+) -> T {
     thread::scope(|scope| {
         let run = || {
             let _span = log::enter_run(seed);
             let world = World::new(plan, seed, rerun);
             world.tasks.watch(|| world.execute());
-            world.outcome()
+            result(&world)
         };
         let thread = thread::Builder::new().stack_size(STACK_BYTES);
         let thread = thread.spawn_scoped(scope, run);
@@ -80,6 +93,8 @@ struct Log {
     done: usize,
     features: branches::Features,
     liveness: Liveness,
+    responses: Vec<recovery::Response>,
+    stalls: Vec<Stall>,
     evidence: Evidence,
     has_disk: bool,
     has_served_early: bool,

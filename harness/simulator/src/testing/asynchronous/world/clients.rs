@@ -11,13 +11,14 @@ use tribunal_checkers::Spec;
 use tribunal_engine::plan::script::ScriptedOperation;
 use tribunal_histories::{NodeId, Value};
 
+use super::recovery::Response;
 use super::{World, now_us, sleep_until_us};
-use crate::testing::asynchronous::callbacks::Failed;
+use crate::testing::asynchronous::callbacks::{Client, Failed};
 use crate::testing::asynchronous::events;
 use crate::testing::asynchronous::liveness::kind_of;
 
 /// The most operations that a client draws at a time, in search of a kind that has not recovered.
-const DRAWS_MAX: usize = 1_000;
+pub(super) const DRAWS_MAX: usize = 1_000;
 
 impl<S: Spec> World<S> {
     /// Lists the operations of a client, each with its time and number.
@@ -69,6 +70,10 @@ impl<S: Spec> World<S> {
             }
             sleep(self.plan.patience / 2).await;
         }
+
+        if self.checks_liveness() && self.log().done + 1 == self.plan.clients {
+            self.examine(&mut numbers).await;
+        }
         self.log().done += 1;
     }
 
@@ -80,23 +85,26 @@ impl<S: Spec> World<S> {
             .needs(&kind_of(&op), NodeId::from_index(client.node))
     }
 
-    /// Performs an operation, and records it.
-    async fn operate(&self, recorder: &tribunal_checkers::spec::Client<S>, number: u64) {
-        let (client, op) = self.plan.operation(self.seed, number);
-        let (kind, node) = (kind_of(&op), NodeId::from_index(client.node));
-        let begun = recorder.begin(op.clone());
-        self.mark();
-
-        let is_final = now_us() >= self.plan.healed_us();
-        self.log().script.operations.push(ScriptedOperation {
+    /// Describes an operation that begins now.
+    fn scripted(&self, number: u64) -> ScriptedOperation {
+        ScriptedOperation {
             at_us: now_us(),
-            thread: client.number,
+            thread: self.plan.client_of(number),
             function: "call".to_owned(),
             key: Value::Nil,
             value: Value::Int(number.cast_signed()),
-            is_last: is_final,
-        });
+            is_last: now_us() >= self.plan.healed_us(),
+        }
+    }
 
+    /// Calls the user's client, without adding to the history.
+    pub(super) async fn call(
+        &self,
+        number: u64,
+        client: Client,
+        op: S::Op,
+    ) -> Result<S::Ret, Failed> {
+        let (operation, kind) = (self.scripted(number), kind_of(&op));
         let call = self
             .plan
             .service
@@ -105,6 +113,28 @@ impl<S: Spec> World<S> {
             .expect("the plan was checked");
         let answer = timeout(self.plan.timeout(), call(client, op)).await;
         let answer = answer.unwrap_or_else(|_| Err(Failed::maybe("timed out")));
+
+        self.log().responses.push(Response {
+            operation,
+            kind,
+            node: NodeId::from_index(client.node),
+            failure: answer.as_ref().err().cloned(),
+        });
+        answer
+    }
+
+    /// Performs an operation, and records it.
+    async fn operate(&self, recorder: &tribunal_checkers::spec::Client<S>, number: u64) {
+        let (client, op) = self.plan.operation(self.seed, number);
+        let (kind, node) = (kind_of(&op), NodeId::from_index(client.node));
+        let begun = recorder.begin(op.clone());
+        self.mark();
+
+        let operation = self.scripted(number);
+        let is_final = operation.is_last;
+        self.log().script.operations.push(operation);
+
+        let answer = self.call(number, client, op).await;
         if self.plan.is_search {
             let log = &mut *self.log();
             log.features.record(

@@ -122,6 +122,10 @@ impl<S: Spec> World<S> {
         if verdict.answer() == Answer::Invalid {
             return (verdict, LINEARIZABILITY);
         }
+        if let Some(stall) = self.judge_stalls(log) {
+            let is_invalid = stall.answer() == Answer::Invalid;
+            return (stall, if is_invalid { LIVENESS } else { "" });
+        }
         let Some(missing) = log.liveness.missing().filter(|_| self.checks_liveness()) else {
             return (verdict, "");
         };
