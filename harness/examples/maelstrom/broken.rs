@@ -16,6 +16,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     ("kv-from-local-memory", kv_from_local_memory),
     ("kv-with-late-copies", kv_with_late_copies),
     ("kv-without-cas", kv_without_cas),
+    ("kv-that-stops-writing", kv_that_stops_writing),
     ("broadcast-that-forgets", broadcast_that_forgets),
     ("ids-that-repeat", ids_that_repeat),
     ("counter-that-loses", counter_that_loses),
@@ -56,6 +57,21 @@ fn kv_without_cas(node: Node) {
         if kind == "cas" {
             let answer = json!({"type": "error", "code": 10, "text": "cas: to do"});
             return node.reply(message, answer);
+        }
+        let message = message.clone();
+        node.call("lin-kv", message["body"].clone(), move |node, answer| {
+            node.reply(&message, answer.clone());
+        });
+    });
+}
+
+/// The first node refuses all updates after its restart. It still serves reads, so the history is linearizable.
+fn kv_that_stops_writing(node: Node) {
+    let is_restarted: bool = load("started");
+    save("started", &true);
+    node.run(|node, kind, message| {
+        if is_restarted && node.id == node.first && kind != "read" {
+            return node.reply(message, json!({"type": "error", "code": 11}));
         }
         let message = message.clone();
         node.call("lin-kv", message["body"].clone(), move |node, answer| {

@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::{Effect, Evidence};
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Invocation;
@@ -27,12 +28,13 @@ use tribunal_engine::plan::nemesis::{
 use tribunal_engine::run::system::{
     Completion, Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest,
 };
+use tribunal_engine::util::quantity::counted;
 use tribunal_histories::NodeId;
 
 use super::features::MessageOrders;
 use super::members::Node;
 use super::message::{Endpoint, MessageKey};
-use super::network::VirtualNetwork;
+use super::network::{Latency, VirtualNetwork};
 use super::plan::Plan;
 use super::process::{START, wait_for};
 use super::real_time::WatchedNode;
@@ -41,6 +43,7 @@ use super::step::Step;
 use super::violation::NodeProblem;
 use super::world::MaelstromWorld;
 use crate::Time;
+use crate::ending::cut_short;
 use crate::world::{Steering, add_scripted_faults, begin_test};
 
 /// In real time, if nodes have not all started after this long, they probably wait for one another.
@@ -77,6 +80,8 @@ pub(super) struct Cluster {
     pub(super) watched: Vec<WatchedNode>,
     pub(super) steering: Steering,
     pub(super) message_orders: MessageOrders,
+    /// True from the beginning of the exam, which a search neither steers nor learns from.
+    pub(super) is_examined: bool,
 }
 
 impl Cluster {
@@ -86,18 +91,31 @@ impl Cluster {
             // This fails only outside a world, where a program is merely started.
             let _ = begin_test();
         }
+
+        // The steps are always kept, because a program that is not deterministic may fail only once.
+        let mut cluster = Self::of(
+            MaelstromWorld::new(setup, is_stepped),
+            plan.latency,
+            plan.events_max,
+        );
+        cluster.network.spares_clients = plan.availability.is_some();
+        cluster
+    }
+
+    /// Takes over a world, with a network that has no faults.
+    pub(super) fn of(world: MaelstromWorld, latency: Latency, events_max: u64) -> Self {
+        let setup = &world.setup;
         Self {
             network: VirtualNetwork {
-                spares_clients: plan.availability.is_some(),
+                spares_clients: false,
                 seed: setup.seed,
-                latency: plan.latency,
+                latency,
                 rates: PacketRates::default(),
                 cut: Vec::new(),
             },
             watched: vec![WatchedNode::default(); setup.config.nodes],
-            // The steps are always kept, because a program that is not deterministic may fail only once.
-            world: MaelstromWorld::new(setup, is_stepped),
-            start: (!is_stepped).then(Instant::now),
+            start: (!setup.is_stepped()).then(Instant::now),
+            world,
             now_ns: 0,
             steering: Steering::default(),
             message_orders: MessageOrders::default(),
@@ -109,7 +127,8 @@ impl Cluster {
             delivers_early: false,
             paused: BTreeSet::new(),
             ended: Vec::new(),
-            events_max: plan.events_max,
+            events_max,
+            is_examined: false,
         }
     }
 
@@ -157,8 +176,14 @@ impl Cluster {
         completion
     }
 
-    pub(super) fn is_out_of_events(&self) -> bool {
-        self.world.run_log.steps() as u64 > self.events_max
+    /// Returns the verdict on a run that has taken too many steps, if it has.
+    pub(super) fn out_of_events(&self) -> Option<Verdict> {
+        (self.world.run_log.steps() as u64 > self.events_max).then(|| {
+            let bound = counted(self.events_max, "step");
+            cut_short(format!(
+                "the run reached its limit of {bound}; raise `--max-events`"
+            ))
+        })
     }
 
     /// Decides when the messages that were sent will arrive.
@@ -235,7 +260,7 @@ impl Cluster {
             }
         }
 
-        if self.steering.warm_up.is_some() {
+        if self.steering.warm_up.is_some() && !self.is_examined {
             let now_us = self.now_us();
             self.message_orders.record(&message, now_us);
         }
@@ -345,12 +370,12 @@ impl SystemUnderTest for Cluster {
     }
 
     fn is_broken(&self) -> bool {
-        self.world.is_over() || self.is_out_of_events()
+        self.world.is_over() || self.out_of_events().is_some()
     }
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
         add_scripted_faults(nemesis, self.now_us());
-        if self.world.setup.time != Time::Virtual {
+        if self.world.setup.time != Time::Virtual || self.is_examined {
             return;
         }
 

@@ -10,13 +10,12 @@ use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driven;
 use tribunal_engine::subject::Observed;
-use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{Digest, EventRecord, History, Trace};
 
 use super::cluster::Cluster;
 use super::convergence::mark_settled;
+use super::exam::ExamResult;
 use super::plan::Plan;
-use super::recovery;
 use super::setup::WorldSetup;
 use super::violation::PROTOCOL;
 use super::world::{EarlyEnd, MaelstromWorld};
@@ -32,6 +31,8 @@ pub struct EndedRun {
     /// The finding about a node that violated the protocol, if one did.
     violation: Option<Verdict>,
     pub(super) printed: JudgedEvents,
+    #[serde(default)]
+    recovery: ExamResult,
     /// Whether the run was completed, or why not.
     ending: Verdict,
     took_us: u64,
@@ -42,8 +43,8 @@ pub struct EndedRun {
 }
 
 impl EndedRun {
-    pub(super) fn new(plan: &Plan, cluster: &mut Cluster, mut driven: Driven) -> Self {
-        let is_out_of_events = cluster.is_out_of_events();
+    pub(super) fn new(cluster: &mut Cluster, mut driven: Driven) -> Self {
+        let out_of_events = cluster.out_of_events();
         let took_us = cluster.now_ns() / 1_000;
         // Overlapping faults are short on purpose.
         if cluster.steering.warm_up.is_some() {
@@ -57,13 +58,7 @@ impl EndedRun {
         let world = &mut cluster.world;
         let ending = match world.failure() {
             Some(failure) => cut_short(failure.to_owned()),
-            None if is_out_of_events => {
-                let bound = counted(plan.events_max, "step");
-                cut_short(format!(
-                    "the run reached its limit of {bound}; raise `--max-events`"
-                ))
-            }
-            None => ending(&driven),
+            None => out_of_events.unwrap_or_else(|| ending(&driven)),
         };
 
         world.events.end(took_us);
@@ -71,11 +66,13 @@ impl EndedRun {
         let replicas = Vec::from_iter(world.members().all());
         printed.add_evidence(EventSource::Output, &[replicas], &mut cluster.evidence);
 
-        let (workload, counts) = (plan.world.codec.workload(), &mut cluster.evidence.counts);
-        recovery::count(&world.run_log, workload, plan.affinity(), counts);
+        for omission in world.recovery.omissions.drain(..) {
+            cluster.evidence.omit(omission);
+        }
 
         Self {
             printed,
+            recovery: world.recovery.clone(),
             events: world.run_log.events().to_vec(),
             violation: violation(world),
             ending,
@@ -90,7 +87,9 @@ impl EndedRun {
     /// Judges the run of a seed that has no recorded steps.
     pub(super) fn judge(self, plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let (events, violation) = (self.events.clone(), self.violation.clone());
-        let (history, judged) = judge_events(&plan.world, events, violation, &self.printed, stop);
+        let (history, mut judged) =
+            judge_events(&plan.world, events, violation, &self.printed, stop);
+        self.recovery.add_verdicts(&mut judged);
         self.outcomes(plan, seed, (history, judged), |_| None)
     }
 
@@ -193,6 +192,8 @@ pub(super) fn judge(world: &MaelstromWorld, stop: &dyn Fn() -> bool) -> (History
         &world.events.judged(),
         stop,
     );
+    world.recovery.add_verdicts(&mut judged);
+
     let is_complete = world.end.is_none() && !world.has_given_up;
     let timer = world.timer().filter(|_| world.setup.is_stepped());
     if let Some(timer) = timer.filter(|_| !world.is_violated())

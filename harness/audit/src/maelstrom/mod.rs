@@ -10,7 +10,7 @@
 //! | `violation` | violations of the protocol, and how they are reported |
 //! | `codec`, `topology` | the clients' requests, and the meaning of the answers |
 //! | `setup`, `plan`, `trial`, `run` | the plan of runs, a trial run, and a single run |
-//! | `judge` | the verdict on a run |
+//! | `exam`, `recovery`, `judge` | the exam after the faults, and the verdict on a run |
 //! | `script`, `shrink`, `narrative`, `investigate` | a run's steps: replayed, reduced, described |
 //! | `solo`, `explore` | one node alone in virtual time, and the model checker that is built on it |
 
@@ -20,6 +20,7 @@ mod command;
 mod convergence;
 mod error_code;
 mod exact;
+mod exam;
 pub mod explore;
 mod features;
 mod judge;
@@ -48,6 +49,7 @@ mod world;
 pub use members::Members;
 pub use network::{Distribution, Latency};
 pub use plan::{Faults, Plan};
+pub use recovery::EXAM_TIME;
 pub use script::{SUBJECT, ScriptError, replay, table};
 pub use setup::{Config, Edition, WorldSetup};
 pub use shrink::shrink;

@@ -37,7 +37,7 @@ impl fmt::Display for Distribution {
     }
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Latency {
     pub mean_us: u64,
     pub distribution: Distribution,

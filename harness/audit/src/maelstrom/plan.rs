@@ -21,6 +21,7 @@ use tribunal_engine::run::warm::WarmOptions;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::NodeId;
 
+use super::exam::ExamPlan;
 use super::network::Latency;
 use super::setup::WorldSetup;
 use crate::Availability;
@@ -114,6 +115,8 @@ pub struct KeptRuns {
     pub(super) tried: Option<Observed>,
     /// The properties that earlier runs have violated.
     pub(super) violated: BTreeSet<String>,
+    /// True if a stall of a stepped run has outlasted real time too, so that later runs need not wait.
+    pub(super) has_stalled: bool,
 }
 
 impl Plan {
@@ -252,6 +255,16 @@ impl Plan {
         match self.world.codec.name {
             "lin-kv" => (10 * self.latency.mean_us).max(1_000_000),
             _ => 5_000_000,
+        }
+    }
+
+    pub(super) fn exam(&self) -> ExamPlan {
+        ExamPlan {
+            keys: self.options.keys,
+            transactions: self.options.transactions,
+            latency: self.latency,
+            timeout_us: self.timeout_us(),
+            events_max: self.events_max,
         }
     }
 

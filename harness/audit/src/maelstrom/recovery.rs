@@ -1,80 +1,387 @@
-//! Counts the operations that succeed after a restart.
+//! Gives a program the [exam](tribunal_engine::recovery) at the end of a run that had faults.
 //!
-//! For example, n1 accepts writes, is killed, and refuses the 12 writes that it gets after its restart. Its final reads
-//! succeed, so the history is linearizable. But the run adds the obligation that writes work after a restart, and no
-//! count for it. Unless another run supplies one, the verdict is unknown.
+//! For example, each node of a fresh copy accepts writes. In a run, n1 is restarted and still answers the final reads.
+//! Then each node gets a new client, and n1 refuses its writes for 150 s. So the run is invalid.
+//!
+//! The probes are in no history, trace or script. Replays and shrunk runs draw them anew, so none can be removed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::mem;
+use std::time::Duration;
 
-use tribunal_engine::judge::obligation::{Counts, Obligation};
-use tribunal_engine::plan::affinity::Affinity;
-use tribunal_engine::plan::declarations::Declarations;
-use tribunal_engine::plan::nemesis::Fault;
-use tribunal_engine::plan::workload::Entry;
-use tribunal_engine::run::system::RunLog;
-use tribunal_histories::{Kind, Process};
+use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::incident::Incident;
+use tribunal_engine::plan::generator::{
+    Call, Context, Generator, Invocation, Update, scripted, seq, sleep,
+};
+use tribunal_engine::plan::nemesis::{Fault, Nemesis};
+use tribunal_engine::plan::workload;
+use tribunal_engine::recovery::{
+    Baseline, Blame, Ended, Record, Recoverable, UnusedCalls, Workload, fresh, operations, probes,
+};
+use tribunal_engine::run::system::SystemUnderTest;
+use tribunal_engine::run::system::drive::{Driver, End, Options};
+use tribunal_histories::{EventRecord, Kind, NodeId, NodeSet, Process, Value};
+use tribunal_protocols::draw::{Domain, Draw};
 
-/// Fewer failures in one run may be due to other faults, or to an election.
-const FAILURES_MIN: u64 = 5;
+use super::cluster::Cluster;
+use super::codec::function;
+use super::error_code::KEY_DOES_NOT_EXIST;
+use super::exam::{ExamPlan, ExamResult};
+use super::setup::WorldSetup;
+use super::world::MaelstromWorld;
+use crate::Time;
+use crate::ending::{STOPPED, cut_short};
+use crate::world::copies;
 
-/// Adds the counts for each kind of operation that the workload depends on.
-pub(super) fn count(log: &RunLog, workload: &Entry, affinity: Affinity, counts: &mut Counts) {
-    for &name in workload.evidence.iter().copied().flatten() {
-        let may_be_refused = Declarations::built_in(workload).of(name).may_be_refused();
-        let (successes, failures) = after_restarts(log, name, may_be_refused, affinity);
-        if successes > 0 || failures >= FAILURES_MIN {
-            let any_of = vec![name.to_owned()];
-            counts.add(Obligation::AfterRestart { any_of }, successes);
+/// The time within which each operation must work again, as for servers. In real time, a stall proves nothing.
+const LIMIT_US: u64 = 150_000_000;
+const REAL_LIMIT_US: u64 = 15_000_000;
+
+/// The virtual time that a world has for the exam. Each unanswered probe takes a timeout.
+pub const EXAM_TIME: Duration = Duration::from_secs(3_600);
+
+/// The real pauses before a stall of a stepped run is believed. A program without timers may still read the clock.
+pub(super) const CLOCK_PAUSES: [Duration; 3] = [
+    Duration::from_secs(1),
+    Duration::from_secs(3),
+    Duration::from_secs(6),
+];
+
+impl ExamPlan {
+    /// Starts the nodes of a fresh copy, and examines it. Returns `None` if it crashes or does not serve.
+    pub(super) fn baseline(self, cluster: &mut Cluster) -> Option<Baseline> {
+        let stop = &|| false;
+        cluster.start(cluster.nodes(), stop);
+
+        let (mut exam, mut baseline) = (Exam::new(self, cluster, stop), None);
+        exam.record.heal(0, 0);
+        fresh::examine(&mut exam, None, &[], &[], &mut |it| {
+            baseline = Some(it.clone())
+        });
+        baseline
+    }
+
+    /// Examines a stepped world whose nodes are all up. Only its steps matter, and not the times that they had in a run.
+    pub(super) fn examine_steps(
+        self,
+        mut world: MaelstromWorld,
+        pauses: &[Duration],
+        stop: &dyn Fn() -> bool,
+    ) -> MaelstromWorld {
+        if world.is_over() || !world.members().all().all(|it| world.is_up(it)) {
+            return world;
+        }
+
+        world.sent = world.in_flight.keys().copied().collect();
+        let mut cluster = Cluster::of(world, self.latency, self.events_max);
+        cluster.send_all();
+        self.examine(&mut cluster, pauses, stop);
+        cluster.world
+    }
+
+    /// Examines a cluster whose faults have ended, and leaves the result in its world. After each of the real `pauses`,
+    /// a program that has failed gets another chance.
+    pub(super) fn examine(
+        self,
+        cluster: &mut Cluster,
+        pauses: &[Duration],
+        stop: &dyn Fn() -> bool,
+    ) {
+        let world = &mut cluster.world;
+        let (log, tally, has_given_up) = (
+            mem::take(&mut world.run_log),
+            mem::take(&mut world.tally),
+            world.has_given_up,
+        );
+        let setup = world.setup.clone();
+
+        let mut exam = Exam::new(self, cluster, stop);
+        match self.fresh_copy(&setup) {
+            Some(Some(baseline)) => exam.record.baseline = baseline,
+            Some(None) => exam.record.omissions.push(Omission::NoFreshCopy),
+            None => {}
+        }
+        exam.add_run(log.events(), setup.config.concurrency);
+
+        let mut result = exam.run();
+        for pause in pauses {
+            if result.has_failed() {
+                #[expect(clippy::disallowed_methods, reason = "the program's clock is real")]
+                std::thread::sleep(*pause);
+                result = exam.run();
+            }
+        }
+
+        let world = &mut cluster.world;
+        (world.run_log, world.tally, world.has_given_up) = (log, tally, has_given_up);
+        world.recovery = result;
+    }
+
+    /// Returns the [baseline](Self::baseline) of the audit's fresh copy, if it has such a copy.
+    fn fresh_copy(self, setup: &WorldSetup) -> Option<Option<Baseline>> {
+        let examine = || {
+            let setup = WorldSetup {
+                seed: 0,
+                folder: setup.folder.join("fresh"),
+                is_trial: false,
+                ..setup.clone()
+            };
+            let world = MaelstromWorld::new(setup, false);
+            self.baseline(&mut Cluster::of(world, self.latency, self.events_max))
+        };
+        match setup.time {
+            Time::Stepped => Some(setup.baseline.get_or_init(examine).clone()),
+            Time::Virtual => copies::given(copies::BASELINE),
+            Time::Real => None,
         }
     }
 }
 
-/// Counts the successes and failures of an operation at restarted nodes that had accepted it before. A success also
-/// counts at a node that had only refused it, because that node has taken over.
-fn after_restarts(
-    log: &RunLog,
-    name: &str,
-    may_be_refused: bool,
-    affinity: Affinity,
-) -> (u64, u64) {
-    let mut restarts = log.injected().iter().filter_map(|(_, fault)| match fault {
-        Fault::Restart { nodes } => Some(nodes),
-        _ => None,
-    });
-    let restart = Fault::Restart {
-        nodes: BTreeSet::new(),
-    }
-    .name();
+/// A cluster with one new client at each node.
+struct Exam<'a> {
+    cluster: &'a mut Cluster,
+    driver: Driver,
+    record: Record,
+    calls: UnusedCalls,
+    stop: &'a dyn Fn() -> bool,
+}
 
-    let (mut accepted, mut refused, mut restarted) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-    let (mut successes, mut failures, mut has_faults) = (0, 0, false);
-    for event in log.events() {
-        let Process::Client(client) = event.process else {
-            has_faults = true;
-            if *event.function == *restart {
-                let nodes = restarts.next().into_iter().flatten();
-                restarted.extend(nodes.filter(|node| accepted.contains(*node)).copied());
-            }
-            continue;
+impl<'a> Exam<'a> {
+    fn new(plan: ExamPlan, cluster: &'a mut Cluster, stop: &'a dyn Fn() -> bool) -> Self {
+        let (nodes, declarations) = (cluster.nodes(), cluster.declarations());
+        cluster.is_examined = true;
+        cluster.world.replace_clients(nodes);
+
+        let operations = (cluster.world.setup.codec.workload().operations)(&workload::Options {
+            concurrency: nodes,
+            nodes,
+            keys: plan.keys,
+            transactions: plan.transactions,
+            ..workload::Options::default()
+        });
+        let calls = UnusedCalls::new(operations, declarations, false);
+        let mut record = Record::new(
+            Workload {
+                declarations,
+                ..Workload::default()
+            },
+            nodes,
+        );
+        record.calls = Some(calls.clone());
+
+        let options = Options {
+            generator: seq([]),
+            final_generator: seq([]),
+            concurrency: nodes,
+            seed: cluster.world.setup.seed,
+            nemesis: Nemesis::default(),
+            timeout_us: plan.timeout_us,
         };
-        if event.kind == Kind::Invoke || *event.function != *name {
-            continue;
-        }
-
-        let node = affinity.node_of(client);
-        if event.kind == Kind::Ok {
-            let has_taken_over = has_faults && refused.contains(&node);
-            successes += u64::from(restarted.contains(&node) || has_taken_over);
-            accepted.insert(node);
-            if !has_faults {
-                refused.remove(&node);
-            }
-        } else if restarted.contains(&node) {
-            failures += u64::from(event.kind == Kind::Info || !may_be_refused);
-        } else if !has_faults && !accepted.contains(&node) {
-            refused.insert(node);
+        let driver = Driver::start(cluster, options, stop);
+        Self {
+            cluster,
+            driver,
+            record,
+            calls,
+            stop,
         }
     }
-    (successes, failures)
+
+    /// Records the events of the run, which had this many clients.
+    fn add_run(&mut self, events: &[EventRecord], clients: usize) {
+        let calm = events
+            .iter()
+            .take_while(|it| it.process != Process::Nemesis);
+        let early = calm.filter(|it| it.kind != Kind::Invoke).count();
+
+        let (mut used, mut context) = (self.calls.follow(seq([]), true), self.context());
+        for (index, ended) in self.ended(events, clients).into_iter().enumerate() {
+            let invocation = &Invocation {
+                thread: 0,
+                process: 0,
+                call: ended.call.clone(),
+            };
+            used.update(
+                &mut context,
+                &Update {
+                    invocation,
+                    kind: Kind::Invoke,
+                    value: &ended.call.value,
+                },
+            );
+
+            self.record.first_fault_us = (index >= early).then_some(0);
+            // A trace has no times.
+            let at_us = if self.cluster.world.setup.is_stepped() {
+                0
+            } else {
+                ended.at_us
+            };
+            self.record.add(Ended { at_us, ..ended });
+        }
+    }
+
+    /// Lists the operations that end in these events.
+    fn ended(&self, events: &[EventRecord], clients: usize) -> Vec<Ended> {
+        let (mut open, absent) = (BTreeMap::new(), format!("{KEY_DOES_NOT_EXIST} "));
+        let ended = events.iter().filter_map(|event| {
+            let Process::Client(process) = event.process else {
+                return None;
+            };
+            if event.kind == Kind::Invoke {
+                open.insert(
+                    process,
+                    Call::new(
+                        function(&event.function)?,
+                        event.key.clone(),
+                        event.value.clone(),
+                    ),
+                );
+                return None;
+            }
+
+            let (call, thread) = (open.remove(&process)?, process as usize % clients);
+            let is_absent = event
+                .error
+                .as_name()
+                .is_some_and(|it| it.starts_with(&absent));
+            let (kind, value) = match event.kind {
+                Kind::Ok => (Kind::Ok, event.value.clone()),
+                // A node that finds no key has served the read.
+                _ if is_absent && self.record.workload.declarations.is_read(&call) => {
+                    (Kind::Ok, Value::Nil)
+                }
+                kind => (kind, event.error.clone()),
+            };
+            Some(Ended {
+                thread,
+                node: self.cluster.beside(thread)?,
+                call,
+                kind,
+                is_timeout: event.error.as_name() == Some("timeout"),
+                value,
+                at_us: event.time_ns.unwrap_or_default() / 1_000,
+                faults: 0,
+            })
+        });
+        ended.collect()
+    }
+
+    fn run(&mut self) -> ExamResult {
+        self.record.heal(self.now_us(), 0);
+        operations::examine(self);
+
+        let (world, mut result) = (&self.cluster.world, ExamResult::default());
+        let doubt = if world.setup.time == Time::Real {
+            Some("in real time, it may only be slow; rerun with `--virtual-time`")
+        } else if !self.record.baseline.is_fresh {
+            Some("there was no fresh copy to compare it with")
+        } else {
+            world
+                .not_ready()
+                .map(|_| "a node has not answered init since its restart; see its log")
+        };
+
+        result.omissions.append(&mut self.record.omissions);
+        for stall in self.record.stalls.drain(..) {
+            match stall.work.blame {
+                // A transaction may abort just before the workload retires its key.
+                Blame::Gap(Omission::KeyNotRetried { .. }) => {}
+                Blame::Gap(omission) => result.omissions.push(omission),
+                _ => {
+                    let verdict = stall.verdict(|it| world.members().node(it).to_string(), doubt);
+                    let incident = Incident {
+                        at_us: stall.work.worked_us.unwrap_or_default(),
+                        ..Incident::default()
+                    };
+                    result.verdicts.push(incident.attach_to(verdict));
+                }
+            }
+        }
+
+        let is_stopped = *self.driver.end() == End::Stopped;
+        result
+            .verdicts
+            .extend(is_stopped.then(|| cut_short(STOPPED.to_owned())));
+        result.verdicts.extend(self.cluster.out_of_events());
+        result
+    }
+
+    fn perform(&mut self, operations: Box<dyn Generator>) -> Vec<Ended> {
+        let first = self.cluster.world.run_log.events().len();
+        self.driver.resume(
+            self.cluster,
+            self.calls.follow(operations, false),
+            self.stop,
+        );
+
+        let ended = self.ended(
+            &self.cluster.world.run_log.events()[first..],
+            self.cluster.nodes(),
+        );
+        ended.iter().for_each(|it| self.record.add(it.clone()));
+        ended
+    }
+}
+
+impl Recoverable for Exam<'_> {
+    fn record(&self) -> &Record {
+        &self.record
+    }
+
+    fn record_mut(&mut self) -> &mut Record {
+        &mut self.record
+    }
+
+    fn now_us(&self) -> u64 {
+        self.cluster.now_us()
+    }
+
+    /// Makes some traffic first. Without timers, a node that lags may catch up only when others get requests.
+    fn pause(&mut self, duration_us: u64) {
+        let node = NodeId::from_index(self.context().draw.index(self.cluster.nodes()));
+        probes::call(self, node, |_, _| true);
+        probes::update(self);
+
+        self.perform(sleep(duration_us));
+    }
+
+    fn limit_us(&self) -> u64 {
+        if self.cluster.world.setup.time == Time::Real {
+            REAL_LIMIT_US
+        } else {
+            LIMIT_US
+        }
+    }
+
+    fn can_probe(&self) -> bool {
+        *self.driver.end() == End::Complete && self.record.failures().all(|it| !it.nodes.is_empty())
+    }
+
+    fn members(&self) -> NodeSet {
+        let stalled = self.record.failures().flat_map(|it| it.nodes.iter());
+        NodeSet::from_iter(self.cluster.up()).without(stalled.collect())
+    }
+
+    fn threads_at(&self, node: NodeId) -> Vec<usize> {
+        vec![node.index()]
+    }
+
+    fn context(&self) -> Context {
+        // Scripted calls draw nothing, so each probe would be like the last.
+        let (mut context, probes) = (self.driver.context(), self.record.after_heal.len() as u64);
+        context.draw = Draw::keyed(self.cluster.world.setup.seed, Domain::Generator, probes, 1);
+        context
+    }
+
+    fn call(&mut self, calls: Vec<(usize, Call)>) -> Vec<Ended> {
+        self.perform(scripted(
+            calls.into_iter().map(|(thread, call)| (0, thread, call)),
+        ))
+    }
+
+    fn inject(&mut self, _: &Fault) {
+        unreachable!("no outages are planned")
+    }
 }

@@ -7,7 +7,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::plan::generator::{Call, once, phases};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
-use tribunal_engine::run::system::drive::{Driven, Options, drive};
+use tribunal_engine::run::system::drive::{Driven, End, Options, drive};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::Value;
 
@@ -16,11 +16,14 @@ use super::convergence::with_settled_reads;
 use super::judge::{EndedRun, judge};
 use super::plan::Plan;
 use super::process::NodeProcess;
+use super::recovery::CLOCK_PAUSES;
 use super::script::recorded;
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
+use crate::Time;
 use crate::interference::Interference;
 use crate::platform::pinned::Pinned;
+use crate::world::copies::{self, Experiment};
 use crate::world::{as_scripted, feedback, is_warm, keep_script, workload_options};
 
 /// Makes and judges a run. Its world is kept for a closer look at the run.
@@ -31,8 +34,8 @@ pub(super) fn run_from(
 ) -> (Observed, MaelstromWorld) {
     let interference = Interference::watch();
     let _pinned = setup.is_stepped().then(Pinned::to_one_processor);
-    let (mut cluster, driven) = run_workload(plan, setup, stop);
-    let ended = EndedRun::new(plan, &mut cluster, driven);
+    let (mut cluster, driven) = run_workload(plan, Cluster::new(plan, setup), stop);
+    let ended = EndedRun::new(&mut cluster, driven);
 
     let mut world = cluster.world;
     let (mut history, mut judged) = judge(&world, stop);
@@ -52,10 +55,19 @@ pub(super) fn run_from(
     (interference.apply(outcomes), world)
 }
 
-/// Makes the run of a seed. The caller judges it.
+/// Makes the run of a seed, which the caller judges, unless this world is a fresh copy.
 pub(super) fn make(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun {
-    let (mut cluster, driven) = run_workload(plan, plan.setup(seed), stop);
-    let ended = EndedRun::new(plan, &mut cluster, driven);
+    // A world gets its files only once the test has begun.
+    let mut cluster = Cluster::new(plan, plan.setup(seed));
+    if copies::given::<Experiment>(copies::EXPERIMENT).is_some() {
+        if let Some(baseline) = plan.exam().baseline(&mut cluster) {
+            copies::write(&cluster.world.setup.folder.join(copies::RESULT), &baseline);
+        }
+        return EndedRun::new(&mut cluster, Driven::default());
+    }
+
+    let (mut cluster, driven) = run_workload(plan, cluster, stop);
+    let ended = EndedRun::new(&mut cluster, driven);
 
     let mut reached = cluster.steering.feedback;
     reached.features.extend(cluster.message_orders.reached);
@@ -68,8 +80,7 @@ pub(super) fn make(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun 
 }
 
 /// Starts the nodes, and runs clients and a nemesis against them.
-fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Cluster, Driven) {
-    let mut cluster = Cluster::new(plan, setup);
+fn run_workload(plan: &Plan, mut cluster: Cluster, stop: &dyn Fn() -> bool) -> (Cluster, Driven) {
     cluster.start(plan.world.config.nodes, stop);
     let workload = workload(plan);
     let seed = cluster.world.setup.seed;
@@ -106,7 +117,32 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
             processes.for_each(NodeProcess::outlast_idle_threads);
         }
     }
+
+    let faults = cluster.world.run_log.injected();
+    if driven.end == End::Complete && faults.iter().any(|it| !it.1.is_end()) {
+        match plan.world.time {
+            Time::Stepped => cluster.world = examine_steps(plan, cluster.world, stop),
+            // The exam could prove nothing more, and might use up the checker's time.
+            Time::Real if judge(&cluster.world, stop).1.answer() == Answer::Invalid => {}
+            Time::Real | Time::Virtual => plan.exam().examine(&mut cluster, &[], stop),
+        }
+    }
     (cluster, driven)
+}
+
+/// Examines the recovery of a stepped run. If it fails, replays of its trace repeat the exam.
+fn examine_steps(plan: &Plan, world: MaelstromWorld, stop: &dyn Fn() -> bool) -> MaelstromWorld {
+    let pauses: &[_] = if plan.kept().has_stalled {
+        &[]
+    } else {
+        &CLOCK_PAUSES
+    };
+    let mut world = plan.exam().examine_steps(world, pauses, stop);
+
+    let has_stalled = world.recovery.has_failed();
+    plan.kept().has_stalled |= has_stalled;
+    world.setup.config.exam = (has_stalled || world.is_violated()).then(|| plan.exam());
+    world
 }
 
 /// The time between two reads of a client while nodes have time to exchange what they know.

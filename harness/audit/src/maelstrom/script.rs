@@ -119,6 +119,10 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
         }
     }
 
+    if let (Some(exam), None) = (world.setup.config.exam, &first_difference) {
+        world = exam.examine_steps(world, &[], &|| false);
+    }
+
     let digest = world.run_log.digest();
     let (history, judged) = judge(&world, &|| false);
     // If the order of a result matters, the verdict shows it.

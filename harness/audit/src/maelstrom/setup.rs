@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::judge::level::Promise;
+use tribunal_engine::recovery::Baseline;
 
 use super::codec::WorkloadCodec;
+use super::exam::ExamPlan;
 use super::members::{Members, Node};
 use super::solo::{Output, Pool};
 use super::topology::Topology;
@@ -58,6 +60,9 @@ pub struct Config {
     /// True for a trace of `explore`, in which each node runs alone in virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub explored: bool,
+    /// The exam that follows the last step, in the trace of a run that has failed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exam: Option<ExamPlan>,
 }
 
 impl Config {
@@ -89,6 +94,8 @@ pub struct WorldSetup {
     /// The worlds of nodes that run alone, and the last output of each history, by its key. Clones share both.
     pub(super) pool: Arc<OnceLock<Pool>>,
     pub(super) outputs: Arc<Mutex<BTreeMap<u64, Output>>>,
+    /// The result of the fresh copy for stepped runs, once one has needed it. Clones share it.
+    pub(super) baseline: Arc<OnceLock<Option<Baseline>>>,
 }
 
 impl WorldSetup {
@@ -105,6 +112,7 @@ impl WorldSetup {
             is_trial: false,
             pool: Arc::default(),
             outputs: Arc::default(),
+            baseline: Arc::default(),
         }
     }
 

@@ -8,10 +8,11 @@
 use std::path::PathBuf;
 
 use tribunal_checkers::Answer;
+use tribunal_checkers::properties::property;
 use tribunal_engine::investigate::delta::{DeltaDebugging, groups};
 use tribunal_engine::judge::anomaly::Anomaly;
 use tribunal_engine::judge::level::convergence;
-use tribunal_engine::judge::takes_time;
+use tribunal_engine::judge::{LIVENESS, signature_of, takes_time};
 use tribunal_engine::subject::shrinking::Budget;
 use tribunal_histories::Trace;
 use tribunal_simulator::shrink::Shrunk;
@@ -21,6 +22,7 @@ use super::message::{Endpoint, Message};
 use super::script::{ScriptError, recorded, setup_of};
 use super::setup::WorldSetup;
 use super::step::Step;
+use super::violation::PROTOCOL;
 use super::world::MaelstromWorld;
 use crate::platform::pinned::Pinned;
 
@@ -33,17 +35,24 @@ pub(super) const SHRINK_STEPS: u64 = 400_000;
 /// The number of steps that starting the programs for a candidate counts as.
 const START_STEPS: u64 = 200;
 
+/// The same for the exam of its recovery.
+const EXAM_STEPS: u64 = 300;
+
 /// The symptoms that a smaller run must share with the original, besides the violated property.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Symptoms {
+    /// The signature of a part that did not recover.
+    stall: Option<String>,
     is_duplicate: bool,
     /// True if all messages were delivered before a final read, or if the property does not depend on that.
     has_settled: bool,
 }
 
 impl Symptoms {
-    fn matches(self, original: Self) -> bool {
-        if original.is_duplicate {
+    fn matches(&self, original: &Self) -> bool {
+        if self.stall != original.stall {
+            false
+        } else if original.is_duplicate {
             self.is_duplicate
         } else {
             self.has_settled || !original.has_settled
@@ -63,7 +72,13 @@ struct AuditShrinker<'a> {
 
 /// Reduces a failing trace. If the budget ends first, returns the smallest trace so far.
 pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shrunk, ScriptError> {
-    let (setup, steps) = setup_of(trace, folder)?;
+    let (mut setup, steps) = setup_of(trace, folder)?;
+    // A wrong history needs no exam.
+    let violated = &*trace.end.violated;
+    if ![LIVENESS, PROTOCOL].contains(&violated) && property(violated).is_none() {
+        setup.config.exam = None;
+    }
+
     // Final reads would also be wrong without the timeouts before them.
     if setup.config.explored && steps.iter().any(Step::is_final_read) {
         return Ok(Shrunk::of(steps.len(), trace.clone(), 0, false));
@@ -72,7 +87,7 @@ pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shru
     let _pinned = Pinned::to_one_processor();
     let mut shrinker = AuditShrinker {
         setup,
-        violated: &trace.end.violated,
+        violated,
         original: None,
         budget,
         tried: 0,
@@ -114,7 +129,7 @@ impl DeltaDebugging for AuditShrinker<'_> {
 
         let mut world = MaelstromWorld::new(self.setup.clone(), true);
         let mut taken = Vec::with_capacity(steps.len());
-        let mut has_settled = !takes_time(self.violated);
+        let mut has_settled = self.violated == LIVENESS || !takes_time(self.violated);
         for step in steps {
             // This is the first final read. Earlier messages could be left out, but from now on all must have arrived.
             if step.is_final_read() && !has_settled {
@@ -130,6 +145,11 @@ impl DeltaDebugging for AuditShrinker<'_> {
             }
         }
 
+        if let Some(exam) = self.setup.config.exam {
+            self.work += EXAM_STEPS;
+            world = exam.examine_steps(world, &[], self.budget.stop);
+        }
+
         let (history, judged) = judge(&world, self.budget.stop);
         if judged.answer() != Answer::Invalid
             || judged.violated != self.violated
@@ -142,11 +162,13 @@ impl DeltaDebugging for AuditShrinker<'_> {
             .parts
             .iter()
             .any(|part| matches!(Anomaly::of(&history, part), Some(Anomaly::Duplicate { .. })));
+        let stalls = world.recovery.verdicts.iter().filter_map(signature_of);
         let symptoms = Symptoms {
+            stall: stalls.min().map(str::to_owned),
             is_duplicate,
             has_settled,
         };
-        if !symptoms.matches(*self.original.get_or_insert(symptoms)) {
+        if !symptoms.matches(self.original.get_or_insert_with(|| symptoms.clone())) {
             return None;
         }
         Some((taken, recorded(&mut world, &judged)?))

@@ -7,9 +7,9 @@ use anyhow::Result;
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::property;
 use tribunal_engine::investigate::finding::{Replay, Shrinking};
-use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::level::{Promise, convergence};
+use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::subject::shrinking::Budget;
 use tribunal_engine::subject::steps::{Effort, Narration, Steps};
@@ -119,7 +119,7 @@ impl Subject for Plan {
         Artifacts {
             logs: Some(self.setup(run.seed).folder).filter(|logs| logs.exists()),
             recording: None,
-            check: (run.violated != PROTOCOL
+            check: (![PROTOCOL, LIVENESS].contains(&&*run.violated)
                 && property(&run.violated).is_none()
                 && Promise::is_shown_by_check(level.as_ref(), &run.verdict))
             .then_some(check),
@@ -177,6 +177,10 @@ impl Steps for Plan {
 
 impl JudgedApart for Plan {
     type Ended = EndedRun;
+
+    fn has_copies(&self) -> bool {
+        self.describe().has_faults
+    }
 
     fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun {
         make(self, seed, stop)

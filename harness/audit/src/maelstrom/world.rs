@@ -18,6 +18,7 @@ use tribunal_engine::judge::RunStats;
 use tribunal_engine::run::system::{Completion, RunLog};
 use tribunal_virtual_time::hosts;
 
+use super::exam::ExamResult;
 use super::members::{Members, Node};
 use super::message::{Endpoint, Message, MessageKey, gist};
 use super::service::Services;
@@ -68,6 +69,7 @@ pub(super) struct MaelstromWorld {
     pub(super) tally: RunStats,
     /// True if an operation was not answered in time.
     pub(super) has_given_up: bool,
+    pub(super) recovery: ExamResult,
 }
 
 impl MaelstromWorld {
@@ -107,6 +109,7 @@ impl MaelstromWorld {
             sent: Vec::new(),
             tally: RunStats::default(),
             has_given_up: false,
+            recovery: ExamResult::default(),
 
             setup,
         }

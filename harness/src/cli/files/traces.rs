@@ -8,7 +8,7 @@ use tribunal_audit::maelstrom;
 use tribunal_checkers::properties::properties_for;
 use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::investigate::finding::fingerprint;
-use tribunal_engine::judge::takes_time;
+use tribunal_engine::judge::{LIVENESS, takes_time};
 use tribunal_engine::run::events::Story;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{Trace, TraceError};
@@ -103,7 +103,11 @@ impl<'a> Replay<'a> {
 
     /// Returns an error unless the steps fail in a way that can be shrunk. `path` is the file of the trace.
     pub(crate) fn require_failure(&self, path: &Path) -> Result<(), Failure> {
-        let why = if takes_time(&self.trace.end.violated) || takes_time(&self.run.violated) {
+        // A program is examined again after its steps.
+        let needs_time = |violated: &str| {
+            takes_time(violated) && !(is_audit(self.trace) && violated == LIVENESS)
+        };
+        let why = if needs_time(&self.trace.end.violated) || needs_time(&self.run.violated) {
             "a liveness failure depends on time, which a trace does not record, so it cannot be shrunk; use `replay` to \
              see its steps"
         } else if self.run.verdict.answer() != Answer::Invalid {

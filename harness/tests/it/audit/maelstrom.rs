@@ -118,6 +118,16 @@ fn broken_programs_are_found_and_explained() {
 }
 
 #[test]
+fn a_node_that_stops_writing_after_its_restart_is_not_live() {
+    fails(
+        "lin-kv",
+        "kill",
+        "kv-that-stops-writing",
+        "n0 completed no `",
+    );
+}
+
+#[test]
 fn a_failure_is_shrunk_to_a_few_steps() {
     let place = Place::new();
     let flags = "--workload kv --faults none --nodes 2 --ops 40 --seed 0";

@@ -302,10 +302,10 @@ for count, line in enumerate(sys.stdin):
 #[needs(python3, ptrace)]
 #[test]
 fn a_maelstrom_program_must_work_after_its_restart() {
-    let audit = "audit maelstrom -w unique-ids --nodes 1 --faults kill --seed 0 --virtual-time -- python3 -S ids.py";
+    let audit = "audit maelstrom -w unique-ids --nodes 1 --faults kill --seed 0 --virtual-time --shrink-runs 3 -- python3 -S ids.py";
     Place::with("ids.py", IDS).run_all(&format!(
         "0 {audit}
-         2 {audit} stuck => no generate succeeded at a node after its restart"
+         1 {audit} stuck => the cluster completed no `generate` for 150 s"
     ));
 }
 

@@ -23,6 +23,12 @@ pub(super) struct Client {
 }
 
 impl MaelstromWorld {
+    /// Replaces all clients. The new ones use higher message numbers, so that no request looks like a retry.
+    pub(in super::super) fn replace_clients(&mut self, count: usize) {
+        let msg_id = self.clients.iter().map(|it| it.msg_id).max().unwrap_or(0);
+        self.clients = vec![Client { msg_id, open: None }; count];
+    }
+
     pub(super) fn thread_of(&self, process: u32) -> usize {
         process as usize % self.clients.len()
     }

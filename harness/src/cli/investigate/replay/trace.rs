@@ -135,8 +135,9 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
         return Report::of_decision(name, &decision, "");
     }
 
+    let needs_time = trace.end.violated == LIVENESS && !is_audit(trace);
     let mut doubts = Vec::new();
-    if trace.end.violated == LIVENESS {
+    if needs_time {
         doubts.push(Doubt::Omitted(Omission::LivenessNotReplayed));
     } else if trace.end.verdict == Answer::Unknown.name() && verdict.answer() == Answer::Valid {
         let why = "the steps show no violation, but the recorded run had no verdict";
@@ -149,7 +150,7 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
         report.headline = Vec::from_iter(checked).join("; ");
     }
 
-    if trace.end.violated == LIVENESS {
+    if needs_time {
         report
             .notes
             .push(format!("At the last step: {}", replay.explain().headline()));

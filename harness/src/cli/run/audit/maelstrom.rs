@@ -8,7 +8,8 @@ use clap::builder::BoolishValueParser;
 use serde_json::Value as Json;
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::maelstrom::{
-    Config, Distribution, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology, WorldSetup,
+    Config, Distribution, EXAM_TIME, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology,
+    WorldSetup,
 };
 use tribunal_audit::world::{InVirtualTime, InnerRun, as_search, in_virtual_time, limit_jobs};
 use tribunal_engine::plan::workload;
@@ -296,7 +297,7 @@ impl Args {
             serialized,
             plans,
             directory,
-            self.limit(&clock)?,
+            self.limit(&clock)? + EXAM_TIME,
         ))
     }
 
@@ -399,6 +400,7 @@ impl Args {
                 from_zero: members.from_zero,
                 edition: Edition::LATEST,
                 explored: false,
+                exam: None,
                 isolation: level.map(|it| it.to_string()),
             };
             let mut world = WorldSetup::new(config, codec, directory.to_owned());

@@ -172,6 +172,7 @@ fn config_of(
             .filter(|_| has_transactions)
             .map(ToString::to_string),
         explored: true,
+        exam: None,
     };
     Ok((config, codec))
 }
