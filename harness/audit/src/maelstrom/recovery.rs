@@ -11,18 +11,16 @@ use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::incident::Incident;
-use tribunal_engine::plan::generator::{
-    Call, Context, Generator, Invocation, Update, scripted, seq, sleep,
-};
+use tribunal_engine::plan::generator::{Call, Context, Generator, scripted, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
 use tribunal_engine::recovery::{
-    Baseline, Blame, Ended, Record, Recoverable, UnusedCalls, Workload, fresh, operations, probes,
+    Baseline, Ended, Record, Recoverable, UnusedCalls, Workload, fresh, operations, probes,
+    take_gaps,
 };
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_engine::run::system::drive::{Driver, End, Options};
 use tribunal_histories::{EventRecord, Kind, NodeId, NodeSet, Process, Value};
-use tribunal_protocols::draw::{Domain, Draw};
 
 use super::cluster::Cluster;
 use super::codec::function;
@@ -47,6 +45,8 @@ pub(super) const CLOCK_PAUSES: [Duration; 3] = [
     Duration::from_secs(3),
     Duration::from_secs(6),
 ];
+
+const CLOCK_HINT: &str = "A stepped run does not advance the program's clock. If it waits for that for over 10 s, use `--virtual-time`.";
 
 impl ExamPlan {
     /// Starts the nodes of a fresh copy, and examines it. Returns `None` if it crashes or does not serve.
@@ -195,22 +195,8 @@ impl<'a> Exam<'a> {
             .take_while(|it| it.process != Process::Nemesis);
         let early = calm.filter(|it| it.kind != Kind::Invoke).count();
 
-        let (mut used, mut context) = (self.calls.follow(seq([]), true), self.context());
         for (index, ended) in self.ended(events, clients).into_iter().enumerate() {
-            let invocation = &Invocation {
-                thread: 0,
-                process: 0,
-                call: ended.call.clone(),
-            };
-            used.update(
-                &mut context,
-                &Update {
-                    invocation,
-                    kind: Kind::Invoke,
-                    value: &ended.call.value,
-                },
-            );
-
+            self.calls.mark_used(&ended.call);
             self.record.first_fault_us = (index >= early).then_some(0);
             // A trace has no times.
             let at_us = if self.cluster.world.setup.is_stepped() {
@@ -284,20 +270,17 @@ impl<'a> Exam<'a> {
         };
 
         result.omissions.append(&mut self.record.omissions);
+        result.omissions.extend(take_gaps(&mut self.record.stalls));
         for stall in self.record.stalls.drain(..) {
-            match stall.work.blame {
-                // A transaction may abort just before the workload retires its key.
-                Blame::Gap(Omission::KeyNotRetried { .. }) => {}
-                Blame::Gap(omission) => result.omissions.push(omission),
-                _ => {
-                    let verdict = stall.verdict(|it| world.members().node(it).to_string(), doubt);
-                    let incident = Incident {
-                        at_us: stall.work.worked_us.unwrap_or_default(),
-                        ..Incident::default()
-                    };
-                    result.verdicts.push(incident.attach_to(verdict));
-                }
-            }
+            let mut verdict = stall.verdict(|it| world.members().node(it).to_string(), doubt);
+            verdict
+                .sentences
+                .extend(world.setup.is_stepped().then(|| CLOCK_HINT.to_owned()));
+            let incident = Incident {
+                at_us: stall.work.worked_us.unwrap_or_default(),
+                ..Incident::default()
+            };
+            result.verdicts.push(incident.attach_to(verdict));
         }
 
         let is_stopped = *self.driver.end() == End::Stopped;
@@ -356,12 +339,11 @@ impl Recoverable for Exam<'_> {
     }
 
     fn can_probe(&self) -> bool {
-        *self.driver.end() == End::Complete && self.record.failures().all(|it| !it.nodes.is_empty())
+        *self.driver.end() == End::Complete && !self.record.is_down()
     }
 
     fn members(&self) -> NodeSet {
-        let stalled = self.record.failures().flat_map(|it| it.nodes.iter());
-        NodeSet::from_iter(self.cluster.up()).without(stalled.collect())
+        NodeSet::from_iter(self.cluster.up()).without(self.record.stalled())
     }
 
     fn threads_at(&self, node: NodeId) -> Vec<usize> {
@@ -369,10 +351,7 @@ impl Recoverable for Exam<'_> {
     }
 
     fn context(&self) -> Context {
-        // Scripted calls draw nothing, so each probe would be like the last.
-        let (mut context, probes) = (self.driver.context(), self.record.after_heal.len() as u64);
-        context.draw = Draw::keyed(self.cluster.world.setup.seed, Domain::Generator, probes, 1);
-        context
+        self.driver.context()
     }
 
     fn call(&mut self, calls: Vec<(usize, Call)>) -> Vec<Ended> {

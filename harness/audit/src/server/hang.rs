@@ -117,41 +117,6 @@ fn unknown(why: String) -> Verdict {
     )
 }
 
-/// Says which part has stalled, and for how long.
-fn headline(stall: &Stall, settings: &Settings, had_no_faults: bool) -> String {
-    let Work {
-        part,
-        nodes,
-        detail,
-        ..
-    } = &stall.work;
-    let who = if nodes.is_empty() || matches!(part, Part::MemberChange | Part::Lock { .. }) {
-        "the cluster".to_owned()
-    } else {
-        let names = Vec::from_iter(nodes.iter().map(|node| settings.label(node))).join(" and ");
-        names.replacen(" and ", ", ", nodes.len().saturating_sub(2))
-    };
-    let failure = match (part, detail) {
-        (Part::FinalReads, None) => "answered nothing".to_owned(),
-        _ => part.failure(),
-    };
-
-    let duration = stall
-        .limit_us
-        .map_or(String::new(), |it| format!(" for {} s", it / 1_000_000));
-    let faults = if matches!(part, Part::Quorum(_)) {
-        "all other faults"
-    } else if had_no_faults {
-        "the workload"
-    } else {
-        "all faults"
-    };
-    let detail = detail
-        .as_ref()
-        .map_or(String::new(), |it| format!(" ({it})"));
-    format!("{who} {failure}{duration} after {faults} had ended{detail}")
-}
-
 /// Returns what to check if a stall may be harmless.
 fn advice(part: &Part, has_own_workload: bool) -> &'static str {
     match part {
@@ -262,10 +227,14 @@ impl Stalls {
         lines: &[Line],
     ) -> Verdict {
         let work = &stall.work;
-        let (what, advice) = (
-            headline(stall, settings, self.had_no_faults),
-            advice(&work.part, self.has_own_workload),
-        );
+        let what_ended = match work.part {
+            Part::Quorum(_) => "all other faults",
+            _ if self.had_no_faults => "the workload",
+            _ => "all faults",
+        };
+        let what = stall.headline(|node| settings.label(node), what_ended);
+        let advice = advice(&work.part, self.has_own_workload);
+
         match stall.limit_us {
             None if stall.is_unfinished() => {
                 return unknown(format!(

@@ -17,6 +17,9 @@ use crate::util::text::shown;
 /// Limit on the keys without an answer, for each kind, node and round. Each takes a timeout, and burdens the checker.
 const UNANSWERED_KEYS_MAX: usize = 3;
 
+/// A key that the workload retires after this many refusals at a node is not suspect. Transactions abort by chance.
+const ABORTS_MAX: usize = 3;
+
 /// The number of other operations at each node that may cure a refusal, in each round.
 const CURES: usize = 2;
 
@@ -174,8 +177,7 @@ fn examine_kinds(system: &mut dyn Recoverable) {
         if workload.is_own || !workload.declarations.has_logs() {
             exhausted.extend(open.extract_if(.., |it| !drawn.contains(it)));
         }
-        cure_refusals(system, &open, nodes);
-        work(system.record(), &open, nodes)
+        end_round(system, &open, nodes)
     });
 
     if system.can_probe() {
@@ -205,9 +207,15 @@ fn untried_kinds(record: &Record) -> Vec<Omission> {
         .collect()
 }
 
-/// Gives the services that are only refused a better chance, by changing the data.
-fn cure_refusals(system: &mut dyn Recoverable, services: &[Service], nodes: NodeSet) {
+/// Lists the work that a round has left, and gives it a better chance in the next: other data may cure a refusal, and a
+/// node may catch up only with a new entry.
+fn end_round(system: &mut dyn Recoverable, services: &[Service], nodes: NodeSet) -> Vec<Work> {
     let record = system.record();
+    let pending = work(record, services, nodes);
+    if pending.is_empty() {
+        return pending;
+    }
+
     if services.iter().any(|service| {
         Shortfall {
             record,
@@ -219,7 +227,10 @@ fn cure_refusals(system: &mut dyn Recoverable, services: &[Service], nodes: Node
         for node in nodes.iter().flat_map(|it| [it; CURES]) {
             probes::call(system, node, |_, _| true);
         }
+    } else if pending.iter().all(|it| !it.nodes.is_empty()) {
+        probes::update(system);
     }
+    work(system.record(), services, nodes)
 }
 
 fn examine_keys(system: &mut dyn Recoverable) {
@@ -245,14 +256,19 @@ fn examine_keys(system: &mut dyn Recoverable) {
                 .filter(|it| !exhausted.contains(it))
                 .cloned(),
         );
-        cure_refusals(system, &open, nodes);
-        work(system.record(), &open, nodes)
+        end_round(system, &open, nodes)
     });
     let Some(stalls) = stalls else { return };
     system.report(stalls);
 
     // A workload may retire a key before it can be tried again.
     let record = system.record_mut();
+    exhausted.retain(|service| {
+        let mut attempts = nodes
+            .iter()
+            .filter_map(|node| record.attempts(service, node));
+        attempts.any(|it| it.last < Reply::Refused || it.failed_calls.len() > ABORTS_MAX)
+    });
     for work in work(record, &exhausted, nodes) {
         if let Part::Key(key) = &work.part {
             let gap = Blame::Gap(Omission::KeyNotRetried { key: key.clone() });

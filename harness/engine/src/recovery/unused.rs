@@ -126,7 +126,7 @@ impl UnusedCalls {
         calls.collect()
     }
 
-    pub(super) fn mark_used(&self, call: &Call) {
+    pub fn mark_used(&self, call: &Call) {
         let mut source = self.lock();
         for value in source.values(call) {
             *source.used.entry(value).or_default() += 1;

@@ -1,21 +1,28 @@
-//! The verdict on a stall, for a subject that has no logs or threads to add.
+//! The verdict on a stall. That of a server also has its logs and threads.
 
 use tribunal_checkers::{Counterexample, Judgement, Verdict};
 use tribunal_histories::NodeId;
 
-use super::work::{Blame, Stall};
+use super::work::{Blame, Part, Stall};
 use crate::judge::{LIVENESS, with_signature};
 
 impl Stall {
-    /// Judges it, with these names of nodes. `doubt` is the subject's reason why a stall proves nothing, if it has one.
-    pub fn verdict(&self, name: impl Fn(NodeId) -> String, doubt: Option<&str>) -> Verdict {
+    /// Says which part has stalled, and for how long after `what_ended`.
+    pub fn headline(&self, name: impl Fn(NodeId) -> String, what_ended: &str) -> String {
         let work = &self.work;
-        let who = if work.nodes.is_empty() {
+        let who = if work.nodes.is_empty()
+            || matches!(work.part, Part::MemberChange | Part::Lock { .. })
+        {
             "the cluster".to_owned()
         } else {
             let names = Vec::from_iter(work.nodes.iter().map(name)).join(" and ");
             names.replacen(" and ", ", ", work.nodes.len().saturating_sub(2))
         };
+        let failure = match (&work.part, &work.detail) {
+            (Part::FinalReads, None) => "answered nothing".to_owned(),
+            (part, _) => part.failure(),
+        };
+
         let duration = self
             .limit_us
             .map_or(String::new(), |it| format!(" for {} s", it as f64 / 1e6));
@@ -23,11 +30,12 @@ impl Stall {
             .detail
             .as_ref()
             .map_or(String::new(), |it| format!(" ({it})"));
-        let what = format!(
-            "{who} {}{duration} after all faults had ended{detail}",
-            work.part.failure()
-        );
+        format!("{who} {failure}{duration} after {what_ended} had ended{detail}")
+    }
 
+    /// Judges it, with these names of nodes. `doubt` is the subject's reason why a stall proves nothing, if it has one.
+    pub fn verdict(&self, name: impl Fn(NodeId) -> String, doubt: Option<&str>) -> Verdict {
+        let (work, what) = (&self.work, self.headline(name, "all faults"));
         let doubt = doubt.or(match (self.limit_us, &work.blame) {
             (None, _) => Some("the workload had no operation left to try for longer"),
             (_, Blame::Certain) => None,

@@ -158,7 +158,7 @@ fn a_run_in_real_time_must_have_had_the_accepted_faults() {
 fn nearby_runs_do_not_stand_in_for_an_exact_run_without_a_verdict() {
     let checker = r#"
 [checker.long]
-command = ["sh", "-c", '[ $(wc -l) -gt 12 ] && cat {here}/valid.json']"#;
+command = ["sh", "-c", '[ $(wc -l) -gt 60 ] && cat {here}/valid.json']"#;
     let script = r#"needs no fault
 at 0.1 call [0,"write","x",1]
 at 0.5 call [0,"read","x",null]"#;
