@@ -25,6 +25,9 @@ const BACKLOG_MIN: usize = 3;
 const WATCH_US: u64 = 10_000_000;
 const WATCH_UPDATES: u64 = 20;
 
+/// The number of such periods if no lock is in regular use before.
+const WATCHES_MAX: usize = 4;
+
 /// The number of holds after which a lock is in regular use.
 const HOLDS_MIN: usize = 3;
 
@@ -196,17 +199,21 @@ fn regular_locks(holds: &[Hold], period_us: Range<u64>) -> BTreeSet<Lock> {
 
 /// Returns the locks that a copy takes regularly from now on. A lock may be taken only for a request.
 pub(super) fn watch_locks(system: &mut dyn Recoverable) -> BTreeSet<Lock> {
-    let began_us = system.now_us();
-    if system.holds().is_some() {
+    let (began_us, mut locks) = (system.now_us(), BTreeSet::new());
+    for _ in 0..WATCHES_MAX {
+        if !locks.is_empty() || system.holds().is_none() {
+            break;
+        }
         for _ in 0..WATCH_UPDATES {
             probes::update(system);
             system.pause(WATCH_US / WATCH_UPDATES);
         }
+        locks = regular_locks(
+            &system.holds().unwrap_or_default(),
+            began_us..system.now_us(),
+        );
     }
-    regular_locks(
-        &system.holds().unwrap_or_default(),
-        began_us..system.now_us(),
-    )
+    locks
 }
 
 fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
@@ -227,10 +234,20 @@ fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
             .collect()
     });
 
-    for (lock, holds) in by_lock(&system.holds().unwrap_or_default()) {
+    let all = system.holds().unwrap_or_default();
+    let retaken = BTreeSet::from_iter(
+        all.iter()
+            .filter(|it| it.at_us >= healed_us)
+            .map(|it| &it.lock.property),
+    );
+    for (lock, holds) in by_lock(&all) {
         let (omissions, property) = (&mut system.record_mut().omissions, lock.property.clone());
         let (earlier, latest) = holds.split_at(holds.len().saturating_sub(MISSED_TURNS));
-        if holds.last().is_some_and(|it| it.is_abandoned) && !idle.contains(lock) {
+        if holds
+            .last()
+            .is_some_and(|it| it.is_abandoned || it.is_released && !retaken.contains(&property))
+            && !idle.contains(lock)
+        {
             omissions.push(Omission::LockNotRetaken { property });
         } else if let Some(hold) = earlier
             .iter()

@@ -47,6 +47,8 @@ pub(super) struct KindCounts {
     pub(super) untried: usize,
     /// True if a node that serves it also fails it sometimes.
     pub(super) is_flaky: bool,
+    /// The patterns of its errors, if it is one of the user's operations.
+    pub(super) errors: BTreeSet<String>,
     /// `serving` for each key that was examined and has succeeded.
     pub(super) keys: Vec<(Value, usize)>,
 }
@@ -78,12 +80,9 @@ impl Baseline {
         self.serving(kind) >= self.nodes.max(2)
     }
 
-    /// Returns whether all nodes answer an update that only some accept.
-    pub fn has_followers(&self) -> bool {
-        let updates = self.kinds.iter().filter(|it| it.is_update);
-        updates
-            .max_by_key(|it| it.serving)
-            .is_some_and(|it| it.serving < self.nodes && it.answering == self.nodes)
+    /// Returns whether all nodes answer clients, if only by refusing.
+    pub fn do_all_answer(&self) -> bool {
+        self.is_fresh && self.kinds.iter().any(|it| it.answering == self.nodes)
     }
 
     /// Scales a count to the number of nodes that have clients now. Any that are gone may have been among those counted.

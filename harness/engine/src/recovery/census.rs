@@ -6,8 +6,9 @@ use tribunal_histories::NodeId;
 
 use super::baseline::{Baseline, KindCounts, Samples};
 use super::probes::{self, FLAKY_TRIES, client_nodes};
-use super::record::Service;
+use super::record::{Record, Service};
 use super::system::Recoverable;
+use super::work::error_pattern;
 use super::workload::Reply;
 use crate::plan::declarations::Effect;
 use crate::plan::generator::Call;
@@ -24,11 +25,11 @@ const COUNTED_ROUNDS: usize = 3;
 /// The pause after the first round. It doubles with each.
 const FIRST_PAUSE_US: u64 = 100_000;
 
-/// The rounds for a system with followers, which take 3 s.
-const ROUNDS: usize = 6;
-
-/// The rounds if the counts are unusual, because a node may still be starting. They take 25 s.
+/// The rounds unless all nodes serve everything, because the others may still be starting. They take 25 s.
 const ROUNDS_MAX: usize = 9;
+
+/// The workload keeps using a key if the second half of the upcoming operations has it this often.
+const KEY_USES_MIN: usize = 6;
 
 /// The pause before each service of a flaky system, in which a rate limit refills.
 const FLAKY_PAUSE_US: u64 = 1_000_000;
@@ -78,7 +79,7 @@ impl Census {
                 !operation.may_be_refused() || operation.effect == Effect::CompareAndSet;
             let recurs = uses
                 .get(&(call.function, &call.key))
-                .is_some_and(|it| *it >= ROUNDS);
+                .is_some_and(|it| *it >= KEY_USES_MIN);
             let service = Service::new(
                 kind,
                 Some(&call.key).filter(|it| must_succeed && recurs && !it.is_nil()),
@@ -133,21 +134,16 @@ impl Census {
         let mut kinds = Vec::new();
         for round in 1..=ROUNDS_MAX {
             self.round(system);
-            kinds = self.counts();
+            kinds = self.counts(system.record());
 
-            let rounds = match kinds.iter().map(|it| (it.serving, it.answering)).max() {
-                _ if kinds.iter().all(|it| it.serving == nodes && !it.is_flaky) => COUNTED_ROUNDS,
-                Some((serving, answering))
-                    if serving == nodes || serving <= 1 && answering == nodes =>
-                {
-                    ROUNDS
-                }
-                _ => ROUNDS_MAX,
-            };
-            if round >= rounds || !system.can_probe() {
+            let pause_us = FIRST_PAUSE_US << (round - 1);
+            let is_clear = kinds.iter().all(|it| it.serving == nodes && !it.is_flaky)
+                || pause_us > system.limit_us();
+            if round == ROUNDS_MAX || round >= COUNTED_ROUNDS && is_clear || !system.can_probe() {
                 break;
             }
-            system.pause(FIRST_PAUSE_US << (round - 1));
+
+            system.pause(pause_us);
             // What a client of a log can do depends on its state.
             if system.record().workload.declarations.has_logs() {
                 self.add_upcoming(system);
@@ -218,7 +214,7 @@ impl Census {
         ended.map(|it| it.reply())
     }
 
-    fn counts(&self) -> Vec<KindCounts> {
+    fn counts(&self, record: &Record) -> Vec<KindCounts> {
         let mut kinds: Vec<KindCounts> = Vec::new();
         for first in self.rows.iter().filter(|it| it.samples.has_success()) {
             if kinds.iter().any(|it| it.kind == first.service.kind) {
@@ -235,7 +231,12 @@ impl Census {
                     .max()
                     .unwrap_or_default()
             };
+            let own = record.after_heal.iter().filter(|_| record.workload.is_own);
+            let failures = own.filter(|it| {
+                it.reply() != Reply::Done && record.workload.kind_of(&it.call) == first.service.kind
+            });
             kinds.push(KindCounts {
+                errors: failures.map(|it| error_pattern(&it.value)).collect(),
                 kind: first.service.kind.clone(),
                 is_update: first.is_update,
                 is_final: first.final_call.is_some(),

@@ -103,7 +103,7 @@ impl Finals<'_> {
                 .collect(),
             false => vec![Work {
                 blame: Blame::Possible,
-                ..self.work_of_nodes(silent)
+                ..self.work_of_nodes(self.record.suspects(silent))
             }],
         };
         let of_nodes = missing.into_iter().map(|it| (request.clone(), it));

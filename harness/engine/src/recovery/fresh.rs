@@ -9,11 +9,11 @@ use tribunal_histories::{Kind, NodeSet};
 use super::background;
 use super::baseline::Baseline;
 use super::census::Census;
-use super::outages::{self, QUICK_US, Trial};
 use super::probes::{self, client_nodes};
 use super::progress::pursue_for;
 use super::survival::{OutagePlan, Survival};
 use super::system::Recoverable;
+use super::trial::{self, QUICK_US, Trial};
 use super::work::{Blame, Part, Work};
 use crate::plan::generator::Call;
 use crate::run::warm::FIRST_SERVICE_MAX_US;
@@ -117,18 +117,24 @@ fn examine_outages(
                 false => (SETTLE_US.min(limit_us), FAILOVER_US.min(limit_us)),
             };
             if is_new {
-                outages::rest(system, settle_us);
+                trial::rest(system, settle_us);
             } else {
-                outages::await_rejoin(system, &plan);
+                trial::await_rejoin(system, &plan);
             }
 
-            let trial = outages::try_outage(system, &plan, away, wait_us);
+            let mut loses_keys = system.record().baseline.outages[index].loses_keys;
+            let trial = trial::try_outage(system, &plan, away, wait_us, |system| {
+                loses_keys = loses_keys
+                    || plan.tolerates == 0 && !trial::serves_each_key(system, &plan, away);
+            });
+
             let has_failed =
                 matches!(trial, Trial::Failed(_) | Trial::Refused(_)) || !system.can_probe();
             let survival = &mut system.record_mut().baseline.outages[index];
             match trial {
                 Trial::Survived { took_us } => {
                     survival.survived.push(away);
+                    survival.loses_keys = loses_keys;
                     survival.slowest_us = survival.slowest_us.max(took_us);
                 }
                 _ if is_new && has_failed => {

@@ -39,6 +39,7 @@ mod survival;
 mod system;
 #[cfg(test)]
 mod tests;
+mod trial;
 mod unused;
 mod verdict;
 mod work;

@@ -20,9 +20,6 @@ const UNANSWERED_KEYS_MAX: usize = 3;
 /// A key that the workload retires after this many refusals at a node is not suspect. Transactions abort by chance.
 const ABORTS_MAX: usize = 3;
 
-/// The number of other operations at each node that may cure a refusal, in each round.
-const CURES: usize = 2;
-
 /// Requires each kind of operation and each key to work again.
 pub fn examine(system: &mut dyn Recoverable) {
     if system.record().calls.is_some() {
@@ -52,7 +49,6 @@ pub fn standbys(record: &Record) -> NodeSet {
         )
     };
     let serving = nodes_with(Reply::Done);
-    let idle = nodes_with(Reply::Refused).without(serving);
 
     let baseline = &record.baseline;
     let fewest_idle = baseline
@@ -62,6 +58,18 @@ pub fn standbys(record: &Record) -> NodeSet {
         .min();
     let has_leader = baseline.kinds.iter().all(|it| it.serving <= 1)
         && (baseline.is_fresh || serving.len() == 1);
+
+    // Followers that do not even answer are known to work if they can replace any node.
+    let fails_over = baseline
+        .outages
+        .iter()
+        .any(|it| it.size() > 0 && it.failed.is_empty());
+    let idle = nodes_with(if has_leader && fails_over {
+        Reply::Silent
+    } else {
+        Reply::Refused
+    })
+    .without(serving);
     if !serving.is_empty() && (has_leader || Some(idle.len()) <= fewest_idle) {
         idle
     } else {
@@ -145,12 +153,20 @@ fn tries(record: &Record, kind: &str) -> usize {
     }
 }
 
+/// Orders the nodes of a round. The likely leader begins the first. Then they take turns, because the probes at one node
+/// may use up a rate limit.
+fn in_turn(record: &Record, nodes: NodeSet, round: usize) -> Vec<NodeId> {
+    let mut order = record.by_last_update(nodes);
+    order.rotate_left(round.checked_rem(nodes.len()).unwrap_or_default());
+    order
+}
+
 fn examine_kinds(system: &mut dyn Recoverable) {
     let (mut open, nodes) = (kinds(system.record()), client_nodes(system));
-    let mut exhausted = Vec::new();
+    let (mut exhausted, mut round) = (Vec::new(), 0);
     require(system, |system| {
         let mut drawn = BTreeSet::new();
-        for node in system.record().by_last_update(nodes) {
+        for node in in_turn(system.record(), nodes, round) {
             for service in &open {
                 let record = system.record();
                 let is_first = record.attempts(service, node).is_none();
@@ -177,6 +193,7 @@ fn examine_kinds(system: &mut dyn Recoverable) {
         if workload.is_own || !workload.declarations.has_logs() {
             exhausted.extend(open.extract_if(.., |it| !drawn.contains(it)));
         }
+        round += 1;
         end_round(system, &open, nodes)
     });
 
@@ -224,9 +241,7 @@ fn end_round(system: &mut dyn Recoverable, services: &[Service], nodes: NodeSet)
         }
         .may_depend_on_data()
     }) {
-        for node in nodes.iter().flat_map(|it| [it; CURES]) {
-            probes::call(system, node, |_, _| true);
-        }
+        probes::change_data(system, nodes);
     } else if pending.iter().all(|it| !it.nodes.is_empty()) {
         probes::update(system);
     }
@@ -239,12 +254,12 @@ fn examine_keys(system: &mut dyn Recoverable) {
     kinds.retain(|it| !record.providers(it).is_empty());
     let all = Vec::from_iter(kinds.iter().map(|it| keys(record, &it.kind)));
 
-    let mut exhausted = BTreeSet::new();
+    let (mut exhausted, mut round) = (BTreeSet::new(), 0);
     let stalls = pursue(system, |system| {
         exhausted.clear();
         for (kind, keys) in kinds.iter().zip(&all) {
             let mut undrawn = keys.clone();
-            for node in system.record().by_last_update(nodes) {
+            for node in in_turn(system.record(), nodes, round) {
                 probe_keys_at(system, node, &kind.kind, keys, &mut undrawn);
             }
             exhausted.append(&mut undrawn);
@@ -256,6 +271,7 @@ fn examine_keys(system: &mut dyn Recoverable) {
                 .filter(|it| !exhausted.contains(it))
                 .cloned(),
         );
+        round += 1;
         end_round(system, &open, nodes)
     });
     let Some(stalls) = stalls else { return };

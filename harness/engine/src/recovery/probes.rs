@@ -15,6 +15,9 @@ const DETOURS_MAX: u32 = 30;
 /// The number of attempts in one round at an operation that often fails without faults too.
 pub(super) const FLAKY_TRIES: usize = 10;
 
+/// The number of other operations at each node that may cure a refusal, in each round.
+const CURES: usize = 2;
+
 /// Returns the members that have clients.
 pub fn client_nodes(system: &dyn Recoverable) -> NodeSet {
     system
@@ -65,6 +68,13 @@ pub fn update(system: &mut dyn Recoverable) {
         if ended.is_none_or(|it| it.kind == Kind::Ok) {
             return;
         }
+    }
+}
+
+/// Makes the next few operations of the workload at some nodes. One that was refused may depend on them.
+pub(super) fn change_data(system: &mut dyn Recoverable, nodes: NodeSet) {
+    for node in nodes.iter().flat_map(|it| [it; CURES]) {
+        call(system, node, |_, _| true);
     }
 }
 

@@ -246,6 +246,12 @@ impl Record {
             .max()
     }
 
+    /// Picks the failing nodes that have served before, or else all. The others may be witnesses.
+    pub(super) fn suspects(&self, failing: NodeSet) -> NodeSet {
+        let served = failing.and(self.served_us.keys().copied().collect());
+        if served.is_empty() { failing } else { served }
+    }
+
     /// Returns whether anything has ever succeeded, in this run or in a fresh copy.
     pub(super) fn has_served(&self) -> bool {
         !self.served_us.is_empty() || !self.baseline.kinds.is_empty()

@@ -10,7 +10,7 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::baseline::Quota;
 use super::record::{Attempts, Record, Service};
-use super::work::{Blame, Part, Question, Topic, Work, stored, text_of, with_rarest_error};
+use super::work::{Blame, Part, Question, Work, error_pattern, text_of, with_rarest_error};
 use super::workload::Reply;
 use crate::judge::evidence::Omission;
 use crate::plan::declarations::Effect;
@@ -101,6 +101,8 @@ impl Shortfall<'_> {
 
         let quota = baseline.quota(counts.answering, self.nodes.len());
         let answering = self.nodes_where(|it| it.best > Reply::Silent);
+        // Beside a leader and a read replica, a single node that refuses may be a witness, and not a follower.
+        let shows_followers = counts.serving <= 1 || counts.serving + 1 != baseline.nodes;
         let is_met = answering.len() >= quota.nodes;
         (
             if is_met {
@@ -108,7 +110,7 @@ impl Shortfall<'_> {
             } else {
                 self.nodes.without(answering)
             },
-            quota.is_all,
+            quota.is_all && shows_followers,
         )
     }
 
@@ -129,7 +131,7 @@ impl Shortfall<'_> {
         let tried = self.nodes_where(|_| true);
         let split = |nodes: NodeSet, is_all| match is_all {
             true => Vec::from_iter(nodes.and(tried).iter().map(NodeSet::of)),
-            false => vec![nodes.and(tried)],
+            false => vec![self.record.suspects(nodes.and(tried))],
         };
 
         let (unserving, (silent, must_all_answer)) = (self.unserving(), self.silent());
@@ -177,7 +179,7 @@ impl Shortfall<'_> {
             None => Some(it.last_us),
         });
 
-        let blame = self.blame(nodes, is_owed, &detail);
+        let blame = self.blame(nodes, is_owed, telling);
         Some(Work {
             detail: Some(detail),
             worked_us: worked_us.min(record.served_us(nodes)),
@@ -185,12 +187,12 @@ impl Shortfall<'_> {
         })
     }
 
-    fn blame(&self, nodes: NodeSet, is_owed: bool, error: &str) -> Blame {
+    fn blame(&self, nodes: NodeSet, is_owed: bool, telling: &Attempts) -> Blame {
         let (workload, kind) = (&self.record.workload, &self.service.kind);
         let gap = Blame::Gap(Omission::OperationNotRecovered {
             operation: shown(kind),
             node: None,
-            error: error.to_owned(),
+            error: text_of(&telling.error),
             has_never_worked: !self.has_worked(),
         });
         if !self.has_worked() {
@@ -205,7 +207,9 @@ impl Shortfall<'_> {
             .clone()
             .next()
             .is_some_and(|it| it.last == Reply::Refused);
-        if attempts.all(|it| it.last == Reply::Silent) {
+        if attempts
+            .all(|it| it.last == Reply::Silent && (!workload.is_own || it.best == Reply::Silent))
+        {
             return Blame::certain_if(is_owed);
         }
 
@@ -213,7 +217,11 @@ impl Shortfall<'_> {
         let may_be_used_up =
             workload.is_own && workload.declarations.of(kind).refusable != Some(false) && !is_wrong;
         let is_reliable = match counts {
-            Some(counts) => !(counts.is_flaky && may_be_used_up),
+            Some(counts) => {
+                !(counts.is_flaky
+                    && may_be_used_up
+                    && counts.errors.contains(&error_pattern(&telling.error)))
+            }
             None => !self.record.baseline.is_fresh,
         };
         let may_have_moved = workload.lacks_clients && !self.quota().is_all;
@@ -224,24 +232,19 @@ impl Shortfall<'_> {
             Blame::certain_if(is_owed && is_reliable && !may_have_moved)
         };
         if may_be_used_up {
-            blame.unless_worn(self.question(nodes))
+            blame.unless_worn(self.question(nodes, telling))
         } else {
             blame
         }
     }
 
     /// Returns the question whether a copy without faults refuses the same calls.
-    fn question(&self, nodes: NodeSet) -> Question {
+    fn question(&self, nodes: NodeSet, telling: &Attempts) -> Question {
         let since_us = self.attempts(nodes).map(|it| it.error_since_us).max();
-        let calls = self.attempts(nodes).take(1).flat_map(|it| &it.failed_calls);
-        Question {
-            age_us: since_us
-                .max(self.record.last_update_us())
-                .unwrap_or_default(),
-            topic: Topic::Calls {
-                calls: calls.map(|it| stored(0, 0, it)).collect(),
-                nodes: if self.works() { self.quota().nodes } else { 1 },
-            },
-        }
+        let age_us = since_us
+            .max(self.record.last_update_us())
+            .unwrap_or_default();
+        let count = if self.works() { self.quota().nodes } else { 1 };
+        Question::about(age_us, &telling.failed_calls, &telling.error, count)
     }
 }

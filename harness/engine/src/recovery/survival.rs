@@ -106,6 +106,8 @@ pub(super) struct Survival {
     pub(super) plan: OutagePlan,
     pub(super) survived: Vec<NodeSet>,
     pub(super) failed: Vec<NodeSet>,
+    /// True if some key was unavailable during an outage that it survived.
+    pub(super) loses_keys: bool,
     /// The longest time until an update succeeded, and the time after which an outage counted as failed.
     pub(super) slowest_us: u64,
     pub(super) waited_us: u64,
@@ -117,6 +119,7 @@ impl Survival {
             plan,
             survived: Vec::new(),
             failed: Vec::new(),
+            loses_keys: false,
             slowest_us: 0,
             waited_us: 0,
         }
@@ -211,6 +214,7 @@ impl Survival {
                 "survives the loss of any {size}{other}{adjacent} nodes{among}"
             )),
         }
+        clauses.extend(self.loses_keys.then(|| "only for some keys".to_owned()));
         clauses.extend(
             self.next()
                 .map(|it| format!("the loss of {it} could not be tested")),

@@ -107,12 +107,39 @@ pub struct Question {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Topic {
-    /// Some refused calls of one kind, and the number of nodes that should accept them.
+    /// Some refused calls of one kind, the [pattern](error_pattern) of their error, and the number of nodes that should accept them.
     Calls {
         calls: Vec<ScriptedOperation>,
+        error: String,
         nodes: usize,
     },
     Lock(Lock),
+}
+
+impl Question {
+    pub(super) fn about<'a>(
+        age_us: u64,
+        calls: impl IntoIterator<Item = &'a Call>,
+        error: &Value,
+        nodes: usize,
+    ) -> Self {
+        let calls = calls.into_iter().map(|it| stored(0, 0, it)).collect();
+        Self {
+            age_us,
+            topic: Topic::Calls {
+                calls,
+                error: error_pattern(error),
+                nodes,
+            },
+        }
+    }
+}
+
+/// Returns the words of an error that have no digit, so that `order 7 is paid` and `order 9 is paid` are equal.
+pub(super) fn error_pattern(error: &Value) -> String {
+    let text = text_of(error);
+    let words = text.split(|it: char| !it.is_alphanumeric() && it != '-');
+    Vec::from_iter(words.filter(|it| !it.is_empty() && !it.contains(char::is_numeric))).join(" ")
 }
 
 /// One key of an `exclusive` property.

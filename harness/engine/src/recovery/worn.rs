@@ -2,6 +2,8 @@
 //!
 //! For example, a shop has 50 tickets, and refuses every order after its restart. If the run had sold all 50, the worn copy
 //! sells them too, and then refuses. That excuses the run. If it had sold 20, the worn copy takes the next order.
+//!
+//! An update with an unknown outcome is held back until a later one fails without it, or until it could excuse the run.
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{Kind, NodeId, NodeSet};
@@ -11,16 +13,12 @@ use super::probes::client_nodes;
 use super::progress::{pursue, pursue_for};
 use super::record::{Record, Service};
 use super::system::Recoverable;
-use super::work::{Blame, Part, Question, Stall, Topic, Work, stored};
-use super::workload::Reply;
+use super::work::{Blame, Part, Question, Stall, Topic, Work, error_pattern, stored};
+use super::workload::{Ended, Reply};
 use crate::judge::evidence::Omission;
 use crate::plan::generator::Call;
 use crate::plan::script::ScriptedOperation;
 use crate::util::text::shown;
-
-/// Limit on the further successes that are required because of updates with unknown outcomes. The worn copy makes all of
-/// them, so it may have a ticket that was returned only there.
-const SLACK_MAX: usize = 3;
 
 /// The time for which a worn copy must keep refusing, unless the limit is shorter.
 const REFUSING_US: u64 = 65_000_000;
@@ -73,17 +71,36 @@ impl Wear {
         let mut answers = vec![Answer::Undecided; questions.len()];
         let (mut updates, mut is_complete, mut locks) =
             (self.updates.iter().peekable(), true, None);
+        let mut unknown = Vec::new();
         for (index, question) in questions {
             while let Some((update, has_succeeded)) =
                 updates.next_if(|it| it.0.at_us <= question.age_us)
             {
-                is_complete &=
-                    repeat(system, update, *has_succeeded && is_complete) || !has_succeeded;
+                if !has_succeeded {
+                    unknown.push(update);
+                } else if !repeat(system, update, false) {
+                    repeat_all(system, &mut unknown);
+                    is_complete &= repeat(system, update, is_complete);
+                }
             }
             system.pause(question.age_us.saturating_sub(system.now_us()));
 
             let answer = match &question.topic {
-                Topic::Calls { calls, nodes } => self.ask(system, calls, *nodes),
+                Topic::Calls {
+                    calls,
+                    error,
+                    nodes,
+                } => {
+                    let answer = ask(system, calls, error, *nodes);
+                    let stops_later = answer != Answer::StopsToo
+                        && repeat_all(system, &mut unknown)
+                        && ask(system, calls, error, *nodes) == Answer::StopsToo;
+                    if stops_later {
+                        Answer::StopsToo
+                    } else {
+                        answer
+                    }
+                }
                 Topic::Lock(lock) => {
                     let [early, late] = locks.get_or_insert_with(|| {
                         [0, system.limit_us()].map(|it| {
@@ -105,44 +122,47 @@ impl Wear {
         }
         answers
     }
+}
 
-    /// Finds out whether `count` nodes accept the calls that the run has refused.
-    fn ask(
-        &self,
-        system: &mut dyn Recoverable,
-        calls: &[ScriptedOperation],
-        count: usize,
-    ) -> Answer {
-        let is_other_kind =
-            |it: &ScriptedOperation| calls.iter().all(|call| call.function != it.function);
-        let unknown = self
-            .updates
-            .iter()
-            .filter(|(it, has_succeeded)| !has_succeeded && is_other_kind(it));
-        let (mut passes, mut calls) = (1 + unknown.count().min(SLACK_MAX), calls.iter().cycle());
-
-        let (mut serving, mut has_refused) = (NodeSet::EMPTY, false);
-        let limit_us = REFUSING_US.min(system.limit_us());
-        pursue_for(system, limit_us, |system| {
-            has_refused = false;
-            for (node, call) in client_nodes(system).without(serving).iter().zip(&mut calls) {
-                match call_at(system, node, call) {
-                    Reply::Done => _ = serving.insert(node),
-                    reply => has_refused |= reply > Reply::Silent,
+/// Finds out whether `count` nodes accept the calls that the run has refused. Another error excuses nothing.
+fn ask(
+    system: &mut dyn Recoverable,
+    calls: &[ScriptedOperation],
+    error: &str,
+    count: usize,
+) -> Answer {
+    let (mut calls, limit_us) = (calls.iter().cycle(), REFUSING_US.min(system.limit_us()));
+    let (mut serving, mut has_refused) = (NodeSet::EMPTY, false);
+    pursue_for(system, limit_us, |system| {
+        let call = calls.next().expect("a question has a call");
+        for node in client_nodes(system).without(serving).iter() {
+            match call_at(system, node, call) {
+                Some(ended) if ended.kind == Kind::Ok => _ = serving.insert(node),
+                Some(ended) if ended.reply() > Reply::Silent => {
+                    has_refused |= error_pattern(&ended.value) == error
                 }
+                _ => {}
             }
             if serving.len() >= count {
-                (passes, serving) = (passes - 1, NodeSet::EMPTY);
+                break;
             }
-            waiting_if(passes > 0)
-        });
-
-        match (passes, has_refused) {
-            (0, _) => Answer::Works,
-            (_, true) => Answer::StopsToo,
-            (_, false) => Answer::Undecided,
         }
+        waiting_if(serving.len() < count)
+    });
+
+    match (serving.len() >= count, has_refused) {
+        (true, _) => Answer::Works,
+        (false, true) => Answer::StopsToo,
+        (false, false) => Answer::Undecided,
     }
+}
+
+/// Makes the updates that were held back. Returns whether there were any.
+fn repeat_all(system: &mut dyn Recoverable, updates: &mut Vec<&ScriptedOperation>) -> bool {
+    for update in &*updates {
+        repeat(system, update, false);
+    }
+    !std::mem::take(updates).is_empty()
 }
 
 fn waiting_if(is_pending: bool) -> Vec<Work> {
@@ -150,7 +170,11 @@ fn waiting_if(is_pending: bool) -> Vec<Work> {
 }
 
 /// Makes a stored call at a node, with its own client if that is there. The name is never freed, but a copy is short-lived.
-fn call_at(system: &mut dyn Recoverable, node: NodeId, operation: &ScriptedOperation) -> Reply {
+fn call_at(
+    system: &mut dyn Recoverable,
+    node: NodeId,
+    operation: &ScriptedOperation,
+) -> Option<Ended> {
     let ScriptedOperation {
         thread,
         function,
@@ -171,10 +195,7 @@ fn call_at(system: &mut dyn Recoverable, node: NodeId, operation: &ScriptedOpera
     } else {
         threads[0]
     };
-    system
-        .call(vec![(thread, call)])
-        .pop()
-        .map_or(Reply::Silent, |it| it.reply())
+    system.call(vec![(thread, call)]).pop()
 }
 
 /// Makes an update of the run at its time, and at its node if that accepts it. Returns whether it has succeeded.
@@ -187,7 +208,7 @@ fn repeat(system: &mut dyn Recoverable, update: &ScriptedOperation, insists: boo
     pursue(system, |system| {
         has_succeeded = nodes
             .iter()
-            .any(|it| call_at(system, *it, update) == Reply::Done);
+            .any(|it| call_at(system, *it, update).is_some_and(|it| it.kind == Kind::Ok));
         waiting_if(insists && !has_succeeded)
     });
     has_succeeded

@@ -77,7 +77,7 @@ fn target(of: &Spanned<Names>, settings: &Settings) -> Result<Target, ConfigErro
             (
                 place,
                 format!(
-                    "unknown node `{name}`; expected n1 to n{}{groups}, or `{LEADER}`",
+                    "unknown node `{name}`; expected n1 to n{}{groups}, or `{LEADER}` without a list",
                     settings.nodes
                 ),
             )

@@ -145,7 +145,7 @@ impl Cluster {
 
         let experiment = copies::given(copies::EXPERIMENT);
         run.is_copy = experiment.is_some();
-        self.clients.asks_all_nodes = run.is_copy || run.recovery.baseline.has_followers();
+        self.clients.asks_all_nodes = run.is_copy || run.recovery.baseline.do_all_answer();
         experiment
     }
 

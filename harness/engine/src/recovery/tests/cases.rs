@@ -24,6 +24,7 @@ fn apply(audit: &mut Audit, word: &str) {
         "events" => habits.has_events = true,
         "election" => habits.election_s = number,
         "loading" => habits.loading_s = number,
+        "warm-up" => habits.warm_up_s = number,
         "busy" => habits.busy_percent = number,
         "limit" => habits.limit_per_s = number,
         "stock" => habits.stock = number,
@@ -98,6 +99,7 @@ fn each_node_key_and_kind_must_work_again() {
          invalid kill=3 forward NodeRefusesWrites => {n3} completed no `write`
          invalid kill=3 forward NodeLosesKey => {n3} completed no update of key y
          invalid kill=3 forward NodeRefusesCas => {n3} completed no `cas`
+         invalid kill=3 forward warm-up=10 NodeRefusesWrites
          invalid kill=1 ReadOnly => {} completed no `write` (read-only)
          invalid kill=3 WritesHang => {} completed no `write` (no answer in time)
          invalid kill=3 KeyLocked => {} completed no update of key y
@@ -118,6 +120,7 @@ fn a_worn_copy_excuses_a_workload_that_is_used_up() {
          valid   kill=1 voters=1 refusable=1 stock=20
          invalid kill=1 voters=1 refusable=0 stock=20
          invalid kill=1 voters=1 orders stock=20 ReadOnly
+         unknown kill=1 voters=1 orders stock=5 ReadOnly => (read-only)
          invalid kill=1 voters=1 orders WritesHang
          invalid kill=3 forward orders NodeRefusesWrites => {n3} completed no `order`
          unknown kill=1 voters=1 refusable=1 ReadOnly => waive that
@@ -131,6 +134,7 @@ fn the_cluster_must_survive_as_many_outages_as_a_fresh_copy() {
         "valid   kill=5 voters=5 => survives the loss of any 2 nodes
          invalid kill=5 voters=5 FollowerStuck => completed no update without
          invalid kill=3 forward FollowerStuck => completed no update without {n2}
+         invalid kill=3 NeverVotes => (no leader)
          invalid kill=3 fixed-primary FollowerStuck
          valid   kill=3 fixed-primary down-max => no write within 60 s without {n1}
          invalid kill=3 fixed-primary tolerates=1 => completed no update without {n1}
@@ -139,7 +143,7 @@ fn the_cluster_must_survive_as_many_outages_as_a_fresh_copy() {
          valid   kill=3 voters=4 read-replica tolerates=1 => without {n1 n2}, but survives
          invalid kill=3 voters=4 read-replica tolerates=2
          valid   kill=2 witness loading=100 election=70 tolerates=1
-         unknown kill=3 refusable=1 tolerates=1 => no update that must succeed",
+         unknown kill=3 refusable=1 tolerates=1 => no update left that must succeed",
     );
 }
 

@@ -49,6 +49,7 @@ fn correct(draw: &mut Draw) -> Audit {
         has_events: rarely(true, 1, 1) == 1,
         election_s: rarely(true, 1, 25),
         loading_s: rarely(true, 1, 100),
+        warm_up_s: rarely(true, 1, 10),
         term_s: rarely(true, 2, 20),
         busy_percent: rarely(true, 1, 60),
         limit_per_s: rarely(true, 6, 30),
@@ -97,6 +98,19 @@ fn broken(draw: &mut Draw) -> Audit {
         | Mistake::NodeRefusesCas
         | Mistake::KeyLocked
         | Mistake::CasRefused => audit.orders = None,
+        Mistake::NeverVotes => {
+            // The cluster must need its vote for a failover.
+            *habits = Habits {
+                voters: 3,
+                has_fixed_primary: false,
+                needs_all: false,
+                has_read_replica: false,
+                workers: 0,
+                term_s: 0,
+                ..*habits
+            };
+            (audit.schedule, audit.tolerates) = (Vec::new(), 0);
+        }
         Mistake::LockLeaks => habits.locks_s = u32::MAX.into(),
         Mistake::WorkerStuck => {
             // One worker must remain, and orders must come quickly enough to wait for it.

@@ -43,6 +43,8 @@ pub(super) struct Habits {
     pub(super) election_s: u64,
     /// After an outage, a node refuses requests and stays behind for this long.
     pub(super) loading_s: u64,
+    /// Followers refuse requests for this long after the first start.
+    pub(super) warm_up_s: u64,
     /// A leader resigns after this time.
     pub(super) term_s: u64,
     pub(super) busy_percent: u64,
@@ -65,6 +67,7 @@ pub(super) enum Mistake {
     NodeLosesKey,
     NodeRefusesCas,
     FollowerStuck,
+    NeverVotes,
     WorkerStuck,
     ReadOnly,
     WritesHang,
@@ -74,13 +77,14 @@ pub(super) enum Mistake {
 }
 
 impl Mistake {
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::NodeHangs,
         Self::NodeRefuses,
         Self::NodeRefusesWrites,
         Self::NodeLosesKey,
         Self::NodeRefusesCas,
         Self::FollowerStuck,
+        Self::NeverVotes,
         Self::WorkerStuck,
         Self::ReadOnly,
         Self::WritesHang,
@@ -145,8 +149,11 @@ impl Store {
     /// Takes these nodes away, and lets all others return.
     pub(super) fn set_away(&mut self, away: NodeSet) {
         for node in std::mem::replace(&mut self.away, away).without(away).iter() {
+            // Only the first return loses the vote, so the cluster still elects a leader once all nodes are there.
+            let breaks = !self.has(Mistake::NeverVotes);
             let node = &mut self.nodes[node.index()];
-            (node.ready_us, node.is_broken) = (self.now_us + self.habits.loading_s * SECOND, true);
+            node.is_broken |= breaks;
+            node.ready_us = self.now_us + self.habits.loading_s * SECOND;
         }
         self.elect();
     }
@@ -200,6 +207,10 @@ impl Store {
         } else {
             2 * voting.len() > voters
         };
+        let votes = voting
+            .iter()
+            .filter(|it| !self.has_at(*it, Mistake::NeverVotes))
+            .count();
         let age_us = self.now_us - self.changed_us;
 
         let is_due = match self.leader {
@@ -208,13 +219,14 @@ impl Store {
         };
         if !has_quorum || self.leader.is_some_and(|it| !voting.contains(it)) {
             (self.leader, self.changed_us) = (None, self.now_us);
-        } else if is_due {
+        } else if is_due && 2 * votes > voters {
             // If only the witness has the newest entry, nobody can lead.
             let mut candidates =
                 (1..=voters).map(|it| NodeId::from_index((self.last_leader + it) % voters));
             self.leader = candidates.find(|it| {
-                let may_lead =
-                    !self.is_witness(*it) && (!self.habits.has_fixed_primary || it.index() == 0);
+                let may_lead = !self.has_at(*it, Mistake::NeverVotes)
+                    && !self.is_witness(*it)
+                    && (!self.habits.has_fixed_primary || it.index() == 0);
                 may_lead && voting.contains(*it) && self.nodes[it.index()].applied == self.updates
             });
             self.changed_us = self.now_us;
@@ -286,6 +298,7 @@ impl Store {
             _ if !self.is_ready(node) || self.has_at(node, Mistake::NodeRefuses) => Some("loading"),
             _ if self.leader.is_none() => Some("no leader"),
             _ if self.leader == Some(node) || is_reader && is_read => None,
+            _ if self.now_us < self.habits.warm_up_s * SECOND => Some("warming up"),
             _ if is_replica || self.is_witness(node) => Some("not leader"),
             Followers::Forward => None,
             Followers::ServeReads if is_read => None,

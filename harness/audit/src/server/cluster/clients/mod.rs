@@ -51,7 +51,7 @@ pub(crate) struct Clients {
     pub(super) start_us: u64,
     /// Present if operations may change their node.
     pub(super) router: Option<Router>,
-    /// True if each node gets a client after the faults, because any may have become the leader.
+    /// True if each node gets a client after the faults.
     pub(super) asks_all_nodes: bool,
 }
 

@@ -3,11 +3,11 @@
 //! These checks, and a further change of members, follow the final reads. So they cannot hide a loss of data, and their
 //! operations are not part of the checked history.
 
-use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::judge::obligation::{Obligation, Omission};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::outages::{self, Demand, Hints};
 use tribunal_engine::recovery::replicas::Replicas;
-use tribunal_engine::recovery::{Blame, Recoverable, probes};
+use tribunal_engine::recovery::{Recoverable, probes};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeSet;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -26,6 +26,8 @@ const SAMPLE_EVERY: u64 = 4;
 
 /// The number of updates after which dumps that never change are given up on. They may show only snapshots.
 const STATIC_ROUNDS_MAX: u32 = 3;
+
+const WOULD_NOTICE: &str = "only the fresh copy had outages, because your checkers, jobs or locks would see their operations";
 
 impl Recovery<'_> {
     /// Makes the checks that disturb the cluster. Their faults and operations do not count towards the coverage of the run.
@@ -76,16 +78,9 @@ impl Recovery<'_> {
         let would_notice = !tables.checker.is_empty()
             || tables.output.eventually_ms.is_some()
             || !plan.settings.output.exclusive.is_empty();
-        let is_used_up = run
-            .recovery
-            .stalls
-            .iter()
-            .any(|it| matches!(it.work.blame, Blame::UnlessWorn { .. }));
         let is_due = patience::can_prove_stall(run)
             && plan.has_probes()
-            && run.recovery.first_fault_us.is_some()
-            && !would_notice
-            && !is_used_up;
+            && run.recovery.first_fault_us.is_some();
 
         // Many runs of a search share the seed of their warm-up.
         let turn = Draw::keyed(run.seed, Domain::Nemesis, run.log.digest().0, 1).below(FULL_EVERY);
@@ -106,17 +101,22 @@ impl Recovery<'_> {
         };
         let exposed = members.and(NodeSet::all(self.cluster.nodes.exposed_count(run)));
         for replicas in plan.replica_groups().into_iter().map(|it| it.and(exposed)) {
-            if is_due && is_sampled(replicas) {
+            if is_due && !would_notice && is_sampled(replicas) {
                 self.await_dumps(replicas);
             }
         }
 
         for outages in plan.outage_plans(members) {
-            let is_promise_open = !Demand::new(&outages, &self.record().baseline).is_promise_kept;
-            let is_wanted = is_promise_open || is_due && (is_full || is_sampled(outages.replicas));
-            if is_wanted {
+            let demand = Demand::new(&outages, &self.record().baseline);
+            let is_wanted = is_due && demand.size > 0 && (is_full || is_sampled(outages.replicas));
+            if !demand.is_promise_kept || is_wanted && !would_notice {
                 self.cluster.clients.asks_all_nodes = true;
                 outages::examine(self, &outages, hints);
+            } else if is_wanted && !outages.replicas.and(self.client_nodes()).is_empty() {
+                self.record_mut().omissions.push(Omission::OutagesUntested {
+                    why: WOULD_NOTICE.to_owned(),
+                    is_promised: false,
+                });
             }
         }
     }
