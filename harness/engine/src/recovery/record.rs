@@ -54,7 +54,8 @@ pub(super) struct Attempts {
     /// The last error, and when the node began to give it.
     pub(super) error: Value,
     pub(super) error_since_us: u64,
-    pub(super) failed_calls: VecDeque<Call>,
+    /// The last calls that failed, with their times, the latest first.
+    pub(super) failed_calls: VecDeque<(u64, Call)>,
     /// The compare-and-sets that were refused, although they ran alone and expected the value just read.
     pub(super) wrong_refusals: u32,
 }
@@ -71,7 +72,8 @@ impl Attempts {
         if self.failed_calls.is_empty() || self.error != ended.value {
             (self.error, self.error_since_us) = (ended.value.clone(), ended.at_us);
         }
-        self.failed_calls.push_front(ended.call.clone());
+        self.failed_calls
+            .push_front((ended.at_us, ended.call.clone()));
         self.failed_calls.truncate(FAILED_CALLS_MAX);
     }
 }

@@ -10,7 +10,9 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::baseline::Quota;
 use super::record::{Attempts, Record, Service};
-use super::work::{Blame, Part, Question, Work, error_pattern, text_of, with_rarest_error};
+use super::work::{
+    Acceptors, Blame, Part, Question, Work, error_pattern, text_of, with_rarest_error,
+};
 use super::workload::Reply;
 use crate::judge::evidence::Omission;
 use crate::plan::declarations::Effect;
@@ -238,13 +240,31 @@ impl Shortfall<'_> {
         }
     }
 
-    /// Returns the question whether a copy without faults refuses the same calls.
+    /// Returns the question whether a copy without faults refuses the same calls, in the state of the last refusal.
     fn question(&self, nodes: NodeSet, telling: &Attempts) -> Question {
-        let since_us = self.attempts(nodes).map(|it| it.error_since_us).max();
-        let age_us = since_us
-            .max(self.record.last_update_us())
-            .unwrap_or_default();
-        let count = if self.works() { self.quota().nodes } else { 1 };
-        Question::about(age_us, &telling.failed_calls, &telling.error, count)
+        let refused_us = telling.failed_calls.front().map_or(0, |it| it.0);
+        let last_update = self
+            .record
+            .updates
+            .iter()
+            .rfind(|it| it.reply() == Reply::Done && it.at_us <= refused_us);
+        let updated_us = last_update.map_or(0, |it| it.at_us);
+        let calls = telling
+            .failed_calls
+            .iter()
+            .filter(|it| it.0 >= updated_us)
+            .map(|it| &it.1);
+
+        let acceptors = match (self.works(), self.quota()) {
+            (false, _) => Acceptors::Any(1),
+            (true, Quota { is_all: true, .. }) => Acceptors::OneOf(nodes),
+            (true, quota) => Acceptors::Any(quota.nodes),
+        };
+        Question::about(
+            telling.error_since_us.max(updated_us),
+            calls,
+            &telling.error,
+            acceptors,
+        )
     }
 }

@@ -7,7 +7,7 @@ use super::progress::{pursue, pursue_for};
 use super::record::{Record, Service};
 use super::survival::{Method, OutagePlan};
 use super::system::Recoverable;
-use super::work::{Blame, Part, Question, Stall, Work, text_of, with_rarest_error};
+use super::work::{Acceptors, Blame, Part, Question, Stall, Work, text_of, with_rarest_error};
 use super::workload::{Ended, Reply};
 
 /// The wait at the first try of an outage. It only saves time: a failure is tried again with the full limit.
@@ -165,7 +165,7 @@ fn await_updates(
                             system.now_us(),
                             [&failure.call],
                             &failure.value,
-                            1,
+                            Acceptors::Any(1),
                         ));
                         probes::change_data(system, nodes);
                     }

@@ -107,13 +107,21 @@ pub struct Question {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Topic {
-    /// Some refused calls of one kind, the [pattern](error_pattern) of their error, and the number of nodes that should accept them.
+    /// Some refused calls of one kind, and the [pattern](error_pattern) of their error.
     Calls {
         calls: Vec<ScriptedOperation>,
         error: String,
-        nodes: usize,
+        acceptors: Acceptors,
     },
     Lock(Lock),
+}
+
+/// The nodes of a worn copy that should accept a call.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) enum Acceptors {
+    Any(usize),
+    /// Where all nodes serve, each may have a stock of its own.
+    OneOf(NodeSet),
 }
 
 impl Question {
@@ -121,7 +129,7 @@ impl Question {
         age_us: u64,
         calls: impl IntoIterator<Item = &'a Call>,
         error: &Value,
-        nodes: usize,
+        acceptors: Acceptors,
     ) -> Self {
         let calls = calls.into_iter().map(|it| stored(0, 0, it)).collect();
         Self {
@@ -129,7 +137,7 @@ impl Question {
             topic: Topic::Calls {
                 calls,
                 error: error_pattern(error),
-                nodes,
+                acceptors,
             },
         }
     }

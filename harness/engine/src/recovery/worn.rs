@@ -13,7 +13,7 @@ use super::probes::client_nodes;
 use super::progress::{pursue, pursue_for};
 use super::record::{Record, Service};
 use super::system::Recoverable;
-use super::work::{Blame, Part, Question, Stall, Topic, Work, error_pattern, stored};
+use super::work::{Acceptors, Blame, Part, Question, Stall, Topic, Work, error_pattern, stored};
 use super::workload::{Ended, Reply};
 use crate::judge::evidence::Omission;
 use crate::plan::generator::Call;
@@ -89,12 +89,12 @@ impl Wear {
                 Topic::Calls {
                     calls,
                     error,
-                    nodes,
+                    acceptors,
                 } => {
-                    let answer = ask(system, calls, error, *nodes);
+                    let answer = ask(system, calls, error, *acceptors);
                     let stops_later = answer != Answer::StopsToo
                         && repeat_all(system, &mut unknown)
-                        && ask(system, calls, error, *nodes) == Answer::StopsToo;
+                        && ask(system, calls, error, *acceptors) == Answer::StopsToo;
                     if stops_later {
                         Answer::StopsToo
                     } else {
@@ -124,18 +124,30 @@ impl Wear {
     }
 }
 
-/// Finds out whether `count` nodes accept the calls that the run has refused. Another error excuses nothing.
+/// Finds out whether enough nodes accept the calls that the run has refused. Another error excuses nothing.
 fn ask(
     system: &mut dyn Recoverable,
     calls: &[ScriptedOperation],
     error: &str,
-    count: usize,
+    acceptors: Acceptors,
 ) -> Answer {
+    let all = client_nodes(system);
+    let (nodes, count) = match acceptors {
+        Acceptors::Any(count) => (all, count),
+        // The run may have added a member.
+        Acceptors::OneOf(nodes) => (
+            Some(nodes.and(all))
+                .filter(|it| !it.is_empty())
+                .unwrap_or(all),
+            1,
+        ),
+    };
+
     let (mut calls, limit_us) = (calls.iter().cycle(), REFUSING_US.min(system.limit_us()));
     let (mut serving, mut has_refused) = (NodeSet::EMPTY, false);
     pursue_for(system, limit_us, |system| {
         let call = calls.next().expect("a question has a call");
-        for node in client_nodes(system).without(serving).iter() {
+        for node in nodes.without(serving).iter() {
             match call_at(system, node, call) {
                 Some(ended) if ended.kind == Kind::Ok => _ = serving.insert(node),
                 Some(ended) if ended.reply() > Reply::Silent => {

@@ -16,7 +16,7 @@ mod success;
 pub(super) mod unfinished;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
@@ -67,14 +67,13 @@ pub(super) fn judge(
             return Observed::new(outcomes, Evidence::default());
         }
     };
-    prepare(plan, &mut run);
+    let folder = plan.directory.join(seed.to_string());
+    prepare(plan, &mut run, &folder);
     if plan.has_own_workload() {
         plan.declarations().annotate(&mut run.events);
     }
     let history = history_of(std::mem::take(&mut run.events));
-    let folder = plan.directory.join(seed.to_string());
-    run.stalls
-        .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
+
     let (lines, shutdown) = run.log_lengths.lines();
     let judge = Judge {
         plan,
@@ -149,8 +148,10 @@ fn unless_cancelled(run: EndedRun) -> Result<EndedRun, Box<Verdict>> {
 }
 
 /// Brings a run into the form that the checkers expect.
-fn prepare(plan: &Plan, run: &mut EndedRun) {
+fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path) {
     run.convert_earlier_format(&plan.settings, plan.nodes);
+    run.stalls
+        .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
     if let Some(source) = plan.without_evidence {
         run.discard(source);
     }
