@@ -99,7 +99,11 @@ impl Cluster {
         }
         let operations = listing.operations.clone().unwrap_or_else(|| {
             let operations = (plan.workload.operations)(&plan.options_of(seed));
-            reserve([(plan.clients(), operations)], seq([]))
+            let nodes = plan
+                .settings
+                .served_nodes()
+                .min(plan.clients() + plan.spare_clients());
+            reserve([(plan.clients().max(nodes), operations)], seq([]))
         });
         let calls = UnusedCalls::new(operations, plan.declarations(), plan.has_own_workload());
         options.generator = calls.follow(options.generator, true);

@@ -7,7 +7,7 @@ use tribunal_engine::judge::obligation::{Obligation, Omission};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::outages::{self, Demand, Hints};
 use tribunal_engine::recovery::replicas::Replicas;
-use tribunal_engine::recovery::{Recoverable, probes};
+use tribunal_engine::recovery::{Method, OutagePlan, Recoverable, probes};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeSet;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -26,8 +26,6 @@ const SAMPLE_EVERY: u64 = 4;
 
 /// The number of updates after which dumps that never change are given up on. They may show only snapshots.
 const STATIC_ROUNDS_MAX: u32 = 3;
-
-const WOULD_NOTICE: &str = "only the fresh copy had outages, because your checkers, jobs or locks would see their operations";
 
 impl Recovery<'_> {
     /// Makes the checks that disturb the cluster. Their faults and operations do not count towards the coverage of the run.
@@ -72,12 +70,7 @@ impl Recovery<'_> {
         let reporting = NodeSet::from_iter(self.replicas().iter().map(|it| it.node));
         let run = &self.cluster.run;
         let (plan, members) = (run.plan.clone(), self.members());
-        let tables = &plan.settings.tables;
 
-        // Jobs, locks and the files that the user's checkers may read would show operations that the history lacks.
-        let would_notice = !tables.checker.is_empty()
-            || tables.output.eventually_ms.is_some()
-            || !plan.settings.output.exclusive.is_empty();
         let is_due = patience::can_prove_stall(run)
             && plan.has_probes()
             && run.recovery.first_fault_us.is_some();
@@ -101,7 +94,7 @@ impl Recovery<'_> {
         };
         let exposed = members.and(NodeSet::all(self.cluster.nodes.exposed_count(run)));
         for replicas in plan.replica_groups().into_iter().map(|it| it.and(exposed)) {
-            if is_due && !would_notice && is_sampled(replicas) {
+            if is_due && !self.would_notice_probes() && is_sampled(replicas) {
                 self.await_dumps(replicas);
             }
         }
@@ -109,15 +102,50 @@ impl Recovery<'_> {
         for outages in plan.outage_plans(members) {
             let demand = Demand::new(&outages, &self.record().baseline);
             let is_wanted = is_due && demand.size > 0 && (is_full || is_sampled(outages.replicas));
-            if !demand.is_promise_kept || is_wanted && !would_notice {
+            let obstacle = self.obstacle_to(&outages, &demand);
+            if !demand.is_promise_kept || is_wanted && obstacle.is_none() {
                 self.cluster.clients.asks_all_nodes = true;
                 outages::examine(self, &outages, hints);
-            } else if is_wanted && !outages.replicas.and(self.client_nodes()).is_empty() {
+            } else if let Some(obstacle) = obstacle
+                && is_wanted
+                && !outages.replicas.and(self.client_nodes()).is_empty()
+            {
+                let why = format!("only the fresh copy had outages, because {obstacle}");
                 self.record_mut().omissions.push(Omission::OutagesUntested {
-                    why: WOULD_NOTICE.to_owned(),
+                    why,
                     is_promised: false,
                 });
             }
+        }
+    }
+
+    /// Returns whether jobs, locks or the files that the user's checkers may read would show operations that the history lacks.
+    fn would_notice_probes(&self) -> bool {
+        let settings = &self.cluster.run.plan.settings;
+        !settings.tables.checker.is_empty()
+            || settings.tables.output.eventually_ms.is_some()
+            || !settings.output.exclusive.is_empty()
+    }
+
+    /// Returns why this run should have no outages, if there is a reason.
+    fn obstacle_to(&self, outages: &OutagePlan, demand: &Demand) -> Option<&'static str> {
+        let run = &self.cluster.run;
+        let mut victims = run
+            .log
+            .injected()
+            .iter()
+            .filter_map(|it| it.1.nodes())
+            .flatten();
+        let restarts_only_primary = !run.plan.schedule.is_empty()
+            && outages.method == Method::Kill
+            && victims.all(|it| demand.needed.contains(*it));
+
+        if self.would_notice_probes() {
+            Some("your checkers, jobs or locks would see their operations")
+        } else {
+            (restarts_only_primary && !outages.has_down_max).then_some(
+                "the schedule kills only the primary; `down_max` allows kills of the others",
+            )
         }
     }
 
