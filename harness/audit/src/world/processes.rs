@@ -130,8 +130,10 @@ fn run_copy<T: DeserializeOwned>(
     let interference = Interference::watch();
     let outcome = run_world(&recipe, &folder, stop);
     let result = copies::take(&folder.join(copies::RESULT));
-    // A folder that remains does no harm.
-    let _ = fs::remove_dir_all(parent);
+    // Otherwise its logs show why it has no result. A folder that remains does no harm.
+    if result.is_some() {
+        let _ = fs::remove_dir_all(parent);
+    }
 
     interference.check()?;
     if outcome?.ending == KILLED {

@@ -258,7 +258,7 @@ table! {
         ReplicaBehind { node: String } => EveryRun, None,
             "{node} stayed a few entries behind in a group that got no new ones";
         NoFreshCopy => EveryRun, None,
-            "a copy without faults crashed or did not serve, so recovery was compared only with the beginning of each run";
+            "a copy without faults crashed or did not serve, so recovery was compared only with the beginning of each run: see the logs in nodes/fresh-*";
         FreshCopyFailed { absent: String } => EveryRun, Some(Nodes),
             "a fresh copy completed no update without {absent}, in spite of `tolerates`, but a run did: run more seeds, or raise faults.recovery_ms";
         OutagesUntested { why: String, is_promised: bool } => EveryRun, is_promised.then_some(Faults),
