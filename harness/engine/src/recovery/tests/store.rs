@@ -149,8 +149,15 @@ impl Store {
     /// Takes these nodes away, and lets all others return.
     pub(super) fn set_away(&mut self, away: NodeSet) {
         for node in std::mem::replace(&mut self.away, away).without(away).iter() {
-            // Only the first return loses the vote, so the cluster still elects a leader once all nodes are there.
-            let breaks = !self.has(Mistake::NeverVotes);
+            // These hit only one voter, so the cluster still serves while all nodes are there.
+            let is_single = matches!(
+                self.mistake,
+                Some(Mistake::NeverVotes | Mistake::FollowerStuck)
+            );
+            let breaks = !is_single
+                || self.nodes[..self.habits.voters]
+                    .iter()
+                    .all(|it| !it.is_broken);
             let node = &mut self.nodes[node.index()];
             node.is_broken |= breaks;
             node.ready_us = self.now_us + self.habits.loading_s * SECOND;
