@@ -32,6 +32,12 @@ impl Sources {
         }
     }
 
+    pub(super) fn remove(&mut self, others: Self) {
+        for (word, other) in self.0.iter_mut().zip(others.0) {
+            *word &= !other;
+        }
+    }
+
     /// Returns the sources that are in both sets.
     pub(super) fn common(self, others: Self) -> impl Iterator<Item = usize> {
         let words = self.0.into_iter().zip(others.0).enumerate();

@@ -15,7 +15,7 @@ pub(crate) fn order_of_registers(
     stop: Stop<'_>,
 ) -> Option<Vec<usize>> {
     let store = store::read(history, Objects::Registers, store::Start::of(initial), stop).ok()?;
-    let found = serial::execute(&store);
+    let found = serial::execute(&store, stop);
     if found.forced.is_empty() {
         return Some(
             found

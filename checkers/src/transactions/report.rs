@@ -14,7 +14,7 @@ use super::precedence::{Point, PrecedenceEdges};
 use super::ranks::ranks;
 use super::serial;
 use super::store::{self, CommittedStore, NotJudged, Start};
-use super::strong::{self, Cases, LevelOutcome};
+use super::strong::{self, Cases, LevelOutcome, ROUNDS_MAX};
 use super::suspects::suspects;
 use super::verification;
 use super::weak::{Guarantee, Weak};
@@ -117,9 +117,11 @@ pub(super) fn judge(
         false => Precedence::RealTime,
     };
     let mut levels = Levels::new(history, &store, objects, strongest, stop);
+    let asked = request.levels(history);
+    levels.asked = asked.all().to_vec();
     levels.judge_all();
     levels
-        .verdict(name, request.levels(history).all())
+        .verdict(name, asked.all())
         .with_statistics(Statistics {
             operations: history.operations().count() as u64,
             partitions: store.keys.len() as u64,
@@ -158,6 +160,8 @@ pub(super) struct Levels<'a> {
     /// The edges of each order, built when they are first needed.
     orders: Vec<(Precedence, OnceCell<PrecedenceEdges>)>,
     states: Vec<[LevelState; LEVELS.len()]>,
+    /// The levels that decide the verdict.
+    asked: Vec<Isolation>,
     /// Why levels are broken.
     reasons: Vec<(Isolation, Explained)>,
     /// The strongest level that was proved by an order, with that order.
@@ -174,7 +178,7 @@ impl<'a> Levels<'a> {
     ) -> Self {
         let known = Precedence::ALL.into_iter().filter(|one| *one <= strongest);
         let orders: Vec<_> = known.map(|one| (one, OnceCell::new())).collect();
-        let executed = (strongest == Precedence::RealTime).then(|| serial::execute(whole));
+        let executed = (strongest == Precedence::RealTime).then(|| serial::execute(whole, stop));
         let ranks = ranks(whole, executed.as_ref());
         let (serial, excerpt) = match executed {
             Some(executed) if executed.forced.is_empty() => (Some(executed.order), None),
@@ -204,6 +208,7 @@ impl<'a> Levels<'a> {
             serial,
             states: vec![[const { LevelState::Open }; LEVELS.len()]; orders.len()],
             orders,
+            asked: Vec::new(),
             reasons: Vec::new(),
             evidence: None,
         }
@@ -221,12 +226,37 @@ impl<'a> Levels<'a> {
             }
         }
         for index in (0..self.orders.len()).rev() {
+            // If a stricter order breaks causal consistency, this one may too. That would save all searches.
+            let causal =
+                |index: usize| self.states.get(index).map(|it| &it[Level::Causal as usize]);
+            if self.excerpt.is_some()
+                && causal(index + 1) == Some(&LevelState::Broken)
+                && causal(index) == Some(&LevelState::Open)
+            {
+                self.judge(index, Level::Causal);
+            }
+
             for info in LEVELS.iter().rev() {
                 if self.states[index][info.level as usize] == LevelState::Open {
                     self.judge(index, info.level);
                 }
             }
         }
+    }
+
+    /// Limits the search in a long history, if it can only refine the report of a violation.
+    fn rounds_max(&self, isolation: Isolation) -> usize {
+        const ROUNDS_MIN: usize = 4;
+        const TRANSACTIONS_IN_ALL_ROUNDS: usize = 100_000;
+
+        let is_invalid = self
+            .asked
+            .iter()
+            .any(|it| self.state(*it) == LevelState::Broken);
+        if !is_invalid || self.excerpt.is_none() || self.asked.contains(&isolation) {
+            return ROUNDS_MAX;
+        }
+        (TRANSACTIONS_IN_ALL_ROUNDS / self.store.txns.len()).clamp(ROUNDS_MIN, ROUNDS_MAX)
     }
 
     fn order(&self, index: usize) -> &PrecedenceEdges {
@@ -264,7 +294,14 @@ impl<'a> Levels<'a> {
             Some(serial) => LevelOutcome::Holds(serial.into_iter().map(Point::Commit).collect()),
             None if level >= Level::Prefix => {
                 let ranks = reordered.as_ref().unwrap_or(&self.judged_ranks);
-                strong::judge(&self.store, level, self.order(index), ranks, self.stop)
+                strong::judge(
+                    &self.store,
+                    level,
+                    self.order(index),
+                    ranks,
+                    self.rounds_max(isolation),
+                    self.stop,
+                )
             }
             None => self.weak(index).judge(level),
         };
@@ -289,7 +326,7 @@ impl<'a> Levels<'a> {
         let Excerpt { store, ranks, .. } = excerpt;
         let order = PrecedenceEdges::of(store, isolation.precedence);
         match isolation.level >= Level::Prefix {
-            true => strong::judge(store, isolation.level, &order, ranks, self.stop),
+            true => strong::judge(store, isolation.level, &order, ranks, ROUNDS_MAX, self.stop),
             false => self.weak_in(store, &order).judge(isolation.level),
         }
     }
@@ -311,7 +348,7 @@ impl<'a> Levels<'a> {
         // Reads of lists show the order of writes. For registers, there may be too many orders to try.
         let is_worth_it = self.objects == Objects::Registers && precedence == Precedence::Session;
         self.serial.clone().or_else(|| match is_worth_it {
-            true => serial::sessions::execute(self.whole),
+            true => serial::sessions::execute(self.whole, self.stop),
             false => None,
         })
     }
@@ -342,7 +379,14 @@ impl<'a> Levels<'a> {
             true => order,
             false => {
                 let edges = PrecedenceEdges::of(self.whole, precedence);
-                match strong::judge(self.whole, level, &edges, &self.ranks, self.stop) {
+                match strong::judge(
+                    self.whole,
+                    level,
+                    &edges,
+                    &self.ranks,
+                    ROUNDS_MAX,
+                    self.stop,
+                ) {
                     LevelOutcome::Holds(order) => order,
                     LevelOutcome::Undecided(why) => return Err(why),
                     LevelOutcome::Broken(_) => Vec::new(),
@@ -560,13 +604,14 @@ impl<'a> Levels<'a> {
             }
         };
 
-        let (strongest, _) = self.orders[self.orders.len() - 1];
-        let open = LEVELS.iter().rev().map(|info| Isolation {
-            level: info.level,
-            precedence: strongest,
+        let mut open = self.orders.iter().rev().flat_map(|(precedence, _)| {
+            LEVELS.iter().rev().map(|info| Isolation {
+                level: info.level,
+                precedence: *precedence,
+            })
         });
         let is_undecided = |one: &Isolation| matches!(self.state(*one), LevelState::Undecided(_));
-        if let Some(open) = open.clone().find(is_undecided) {
+        if let Some(open) = open.find(is_undecided) {
             text = format!("{text}; undecided: {open}");
         }
         match self.guarantees() {
@@ -584,18 +629,36 @@ impl<'a> Levels<'a> {
         if !is_broken(Level::Causal) || is_broken(Level::ReadCommitted) {
             return None;
         }
-        let broken = Guarantee::ALL
+        let results = Guarantee::ALL.map(|(guarantee, name)| (self.has(guarantee), name));
+        if results.iter().all(|it| it.0.is_none()) {
+            return None;
+        }
+
+        let parts = [(Some(false), "violated"), (None, "undecided")]
             .into_iter()
-            .filter(|(guarantee, _)| self.has(*guarantee) == Some(false));
-        let broken: Vec<_> = broken.map(|(_, name)| name.to_owned()).collect();
-        Some(match broken.is_empty() {
-            true => "all session guarantees hold".to_owned(),
-            false => format!("violated session guarantees: {}", listed(broken)),
-        })
+            .filter_map(|(result, word)| {
+                let names = Vec::from_iter(
+                    results
+                        .iter()
+                        .filter(|it| it.0 == result)
+                        .map(|it| it.1.to_owned()),
+                );
+                (!names.is_empty()).then(|| format!("{word} session guarantees: {}", listed(names)))
+            });
+        parts
+            .reduce(|all, next| format!("{all}; {next}"))
+            .or(Some("all session guarantees hold".to_owned()))
     }
 
     /// Returns whether sessions have a guarantee, or `None` if that is unknown.
     pub(super) fn has(&self, guarantee: Guarantee) -> Option<bool> {
+        if let Some(Excerpt { store, .. }) = &self.excerpt {
+            let order = PrecedenceEdges::of(store, Precedence::Session);
+            if let LevelOutcome::Broken(_) = self.weak_in(store, &order).guarantee(guarantee) {
+                return Some(false);
+            }
+        }
+
         match self.weak(Precedence::Session as usize).guarantee(guarantee) {
             LevelOutcome::Holds(_) => Some(true),
             LevelOutcome::Broken(_) => Some(false),

@@ -7,7 +7,7 @@
 //! If all transactions find what they read, this order proves every level. If not, it is still the best guess for the
 //! order of writes that no read shows. The search backtracks (Wing and Gong, JPDC 1993) and remembers states that led
 //! nowhere (Lowe, *Testing for Linearizability*, 2017). It gives up soon, so a history is not wrong only because no
-//! order was found.
+//! order was found. It then returns to the longest order so far, and executes the next transaction whatever that read.
 
 pub(super) mod sessions;
 
@@ -18,6 +18,7 @@ use std::ops::Range;
 
 use super::graph::TxnId;
 use super::store::{CommittedStore, KeyWriters, Source};
+use crate::request::Stop;
 
 /// An order of all transactions.
 pub(super) struct SerialOrder {
@@ -32,9 +33,12 @@ const LOOK_AHEAD: usize = 1_000;
 /// How many steps may be undone before a transaction is executed that does not find what it read.
 const BACKTRACKS_MAX: usize = 2_000;
 
-/// Executes the transactions of a history.
-pub(super) fn execute(store: &CommittedStore) -> SerialOrder {
-    Executor::new(store).run()
+/// The number of steps between two calls of `stop`.
+const STOP_EVERY: usize = 1_024;
+
+/// Executes the transactions of a history. Once it is stopped, it forces all that are left.
+pub(super) fn execute(store: &CommittedStore, stop: Stop<'_>) -> SerialOrder {
+    Executor::new(store).run(stop)
 }
 
 /// A version of an object.
@@ -54,6 +58,8 @@ struct Executor<'a> {
     found: Vec<(u32, u32)>,
     /// For each write, its version if the writer is a loose one.
     loose: Vec<Option<NonZeroU32>>,
+    /// For each write, how often its own transaction has read that key.
+    own_reads: Vec<u32>,
     /// For each key, the index of its first version. The initial state comes first, then the chain, then loose writers.
     first: Vec<usize>,
     versions: Vec<Version>,
@@ -88,6 +94,8 @@ struct Search {
     /// The most transactions that were executed at once, and how many were undone since.
     longest: usize,
     backtracks: usize,
+    /// The end of that longest order, as far as it was undone, with the last transaction first.
+    undone: Vec<TxnId>,
 
     /// How many executed transactions are final.
     settled: usize,
@@ -150,8 +158,16 @@ impl<'a> Executor<'a> {
             loose.extend(keys.map(|key| loose_place(&store.keys[*key as usize], txn)));
         }
 
+        let mut own_reads = vec![0; loose.len()];
+        for read in &store.reads {
+            if let Ok(index) = store.writes(read.txn).binary_search(&read.key) {
+                own_reads[store.write_numbers(read.txn).start + index] += 1;
+            }
+        }
+
         Self {
             reads,
+            own_reads,
             found: found.collect(),
             loose,
             first,
@@ -167,9 +183,15 @@ impl<'a> Executor<'a> {
         }
     }
 
-    fn run(mut self) -> SerialOrder {
+    fn run(mut self, stop: Stop<'_>) -> SerialOrder {
         let mut search = Search::default();
-        while self.taken.len() < self.store.txns.len() {
+        for step in 1_usize.. {
+            if self.taken.len() == self.store.txns.len()
+                || step.is_multiple_of(STOP_EVERY) && stop()
+            {
+                break;
+            }
+
             let first = self.open_next(&mut search);
             let first_end = end(self.store, first);
             let Search { open, resume, .. } = &search;
@@ -182,12 +204,15 @@ impl<'a> Executor<'a> {
                     search.backtracks += 1;
                     self.backtrack(&mut search);
                 }
-                None => self.force(&mut search, first),
+                None => self.force(&mut search),
             }
         }
 
+        let mut order = Vec::from_iter(self.taken.iter().map(|taken| taken.txn));
+        search.forced.extend(order.len()..self.store.txns.len());
+        order.extend(self.by_end.iter().filter(|it| !self.is_done[**it as usize]));
         SerialOrder {
-            order: self.taken.iter().map(|taken| taken.txn).collect(),
+            order,
             forced: search.forced,
         }
     }
@@ -217,6 +242,7 @@ impl<'a> Executor<'a> {
         } else if self.taken.len() > search.longest {
             search.longest = self.taken.len();
             search.backtracks = 0;
+            search.undone.clear();
         }
     }
 
@@ -228,14 +254,28 @@ impl<'a> Executor<'a> {
 
         search.ended = search.ended.min(self.by_end.partition_point(ends_before));
         search.open.insert(index, txn);
+        if self.taken.len() + search.undone.len() + 1 == search.longest {
+            search.undone.push(txn);
+        }
         search.resume = index + 1;
     }
 
-    /// Executes a transaction whatever it read. The search never goes back past it.
-    fn force(&mut self, search: &mut Search, txn: TxnId) {
-        search.forced.push(self.taken.len());
-        search.open.retain(|other| *other != txn);
-        self.take(txn, 0);
+    /// Returns to the longest order, and executes one more transaction whatever it read. The search never goes back past it.
+    fn force(&mut self, search: &mut Search) {
+        while self.taken.len() + search.undone.len() > search.longest {
+            self.backtrack(search);
+        }
+        loop {
+            let first = self.open_next(search);
+            let repeated = search.undone.pop();
+            let txn = repeated.unwrap_or(first);
+            search.open.retain(|other| *other != txn);
+            self.take(txn, 0);
+            if repeated.is_none() {
+                break;
+            }
+        }
+        search.forced.push(self.taken.len() - 1);
 
         search.settled = self.taken.len();
         search.longest = search.longest.max(search.settled);
@@ -310,9 +350,7 @@ impl<'a> Executor<'a> {
         }
 
         self.writes(txn).all(|(key, write)| {
-            let own = || reads.iter().filter(|(other, _)| *other == key).count();
-            let readers = self.version(key, current(key)).readers as usize;
-            if readers > 0 && readers > own() {
+            if self.version(key, current(key)).readers > self.own_reads[write] {
                 return false;
             }
 
@@ -324,7 +362,9 @@ impl<'a> Executor<'a> {
             until <= first_end
                 || !open.iter().any(|other| {
                     let writes = self.store.writes(*other);
-                    *other != txn && end(self.store, *other) < until && writes.contains(&key)
+                    *other != txn
+                        && end(self.store, *other) < until
+                        && writes.binary_search(&key).is_ok()
                 })
         })
     }

@@ -22,7 +22,7 @@ use crate::request::Stop;
 const CYCLES: usize = 64;
 
 /// How many orders are tried.
-const ROUNDS_MAX: usize = 3_000;
+pub(super) const ROUNDS_MAX: usize = 3_000;
 
 /// Cycles, of which at least one exists in every order of the writes.
 pub(super) type Cases = Vec<Vec<Edge>>;
@@ -278,6 +278,7 @@ pub(super) fn judge(
     level: Level,
     order: &PrecedenceEdges,
     ranks: &[u64],
+    rounds_max: usize,
     stop: Stop<'_>,
 ) -> LevelOutcome {
     let mut attempt = OrderAttempt {
@@ -294,7 +295,7 @@ pub(super) fn judge(
     let txns = attempt.layout.txns;
     let mut guesses = Guesses::new(ranks);
     let mut learned: Cases = Vec::new();
-    for _ in 0..ROUNDS_MAX {
+    for _ in 0..rounds_max {
         if stop() {
             return LevelOutcome::Undecided("the check was stopped".to_owned());
         }
@@ -323,7 +324,7 @@ pub(super) fn judge(
         }
     }
     LevelOutcome::Undecided(format!(
-        "the search reached its limit of {ROUNDS_MAX} write orders, with {} pairs of writes undecided",
+        "the search reached its limit of {rounds_max} write orders, with {} pairs of writes undecided",
         guesses.len()
     ))
 }

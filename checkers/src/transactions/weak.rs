@@ -24,6 +24,9 @@ use crate::request::Stop;
 /// How many demands are stored.
 const DEMANDS_MAX: usize = 30_000_000;
 
+/// The same for a session guarantee. It decides no verdict, and its demands grow with the square of a session's writes.
+const GUARANTEE_DEMANDS_MAX: usize = 30_000;
+
 /// A guarantee that each session has by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guarantee {
@@ -49,10 +52,18 @@ struct Visible {
     edges: Vec<(u32, u32)>,
     nodes: usize,
     last_layer: u32,
-    /// More writers that are visible to a reader.
-    directly: Vec<(TxnId, TxnId)>,
-    /// True if only those writers are visible from which the transaction has read before.
-    is_view: bool,
+    sources: VisibleSources,
+    /// True if the edges are known dependencies too. A writer that reaches the one that was read then needs no demand.
+    has_known_edges: bool,
+}
+
+/// Which of the writers from which a transaction reads are visible to each of its reads.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum VisibleSources {
+    #[default]
+    None,
+    Earlier,
+    All,
 }
 
 /// What is needed to judge a weak level.
@@ -133,7 +144,7 @@ impl Weak<'_> {
         let visible = match level {
             // The writers from which the transaction has read so far are visible.
             Level::MonotonicAtomicView => Visible {
-                is_view: true,
+                sources: VisibleSources::Earlier,
                 ..Visible::default()
             },
             Level::ReadAtomic => self.of_atomic_reads(),
@@ -213,7 +224,8 @@ impl Weak<'_> {
                 .map(|edge| (edge.from, edge.to))
                 .collect(),
             nodes: self.nodes(),
-            directly: self.read_edges().map(|edge| (edge.to, edge.from)).collect(),
+            sources: VisibleSources::All,
+            has_known_edges: true,
             ..Visible::default()
         }
     }
@@ -225,6 +237,7 @@ impl Weak<'_> {
         Visible {
             edges: edges.map(|edge| (edge.from, edge.to)).collect(),
             nodes: self.nodes(),
+            has_known_edges: true,
             ..Visible::default()
         }
     }
@@ -238,7 +251,7 @@ impl Weak<'_> {
             broken: None,
         };
 
-        self.read_by(visible, &mut demands);
+        self.read_by(visible.sources, &mut demands);
         if let Some(broken) = demands.broken.take() {
             return LevelOutcome::Broken(vec![self.explained(&known, broken)]);
         }
@@ -267,35 +280,54 @@ impl Weak<'_> {
         }
     }
 
-    /// Adds the demands of writes that are directly visible.
-    fn read_by(&self, visible: &Visible, demands: &mut Demands<'_>) {
-        let mut directly: FxHashMap<TxnId, Vec<TxnId>> = FxHashMap::default();
-        for (reader, writer) in &visible.directly {
-            directly.entry(*reader).or_default().push(*writer);
+    /// Adds the demands of the writers from which each transaction has read.
+    fn read_by(&self, sources: VisibleSources, demands: &mut Demands<'_>) {
+        if sources == VisibleSources::None {
+            return;
         }
 
-        let mut before: Vec<TxnId> = Vec::new();
-        let mut reader = None;
-        for (index, read) in self.store.reads.iter().enumerate() {
-            // The reads of a transaction are adjacent, in the order of its steps.
-            if reader != Some(read.txn) {
-                before.clear();
-                reader = Some(read.txn);
+        let (mut by_key, mut writers, mut found) = (Vec::new(), Vec::new(), Vec::new());
+        let mut start = 0;
+        // The reads of a transaction are adjacent, in the order of its steps.
+        for reads in self.store.reads.chunk_by(|one, next| one.txn == next.txn) {
+            for (index, read) in (start..).zip(reads) {
+                let writer = self.store.keys[read.key as usize].writer(read.source);
+                writers.extend(writer.filter(|it| *it != read.txn).map(|it| (it, index)));
+                by_key.push((read.key, index));
             }
+            start += reads.len();
+            by_key.sort_unstable();
+            writers.sort_unstable();
+            writers.dedup_by_key(|it| it.0);
 
-            // A monotonic view grows during the transaction, so the second read does not influence the first.
-            let seen = match visible.is_view {
-                true => &before[..],
-                false => directly.get(&read.txn).map_or(&[][..], Vec::as_slice),
-            };
-            for writer in seen {
-                if self.store.writes(*writer).binary_search(&read.key).is_ok() {
-                    demands.add(*writer, index);
+            for (writer, first_read) in writers.drain(..) {
+                let mut add = |index| {
+                    if sources == VisibleSources::All || first_read < index {
+                        found.push((index, first_read, writer));
+                    }
+                };
+                // Either of the two transactions may be huge, so the smaller one is traversed.
+                let writes = self.store.writes(writer);
+                if writes.len() < by_key.len() {
+                    for key in writes {
+                        let same = &by_key[by_key.partition_point(|it| it.0 < *key)..];
+                        same.iter()
+                            .take_while(|it| it.0 == *key)
+                            .for_each(|it| add(it.1));
+                    }
+                } else {
+                    by_key
+                        .iter()
+                        .filter(|it| writes.binary_search(&it.0).is_ok())
+                        .for_each(|it| add(it.1));
                 }
             }
 
-            let writer = self.store.keys[read.key as usize].writer(read.source);
-            before.extend(writer.filter(|writer| *writer != read.txn));
+            by_key.clear();
+            found.sort_unstable();
+            for (index, _, writer) in found.drain(..) {
+                demands.add(writer, index);
+            }
         }
     }
 
@@ -326,6 +358,11 @@ impl Weak<'_> {
         let mut reach = Reachability::new(&graph).ok_or("session order and reads form a cycle")?;
         // Writers with similar positions are followed together, and only as far as there are readers of their keys.
         writers.sort_by_key(|writer| reach.place(*writer));
+        let limit = if visible.has_known_edges {
+            DEMANDS_MAX
+        } else {
+            GUARANTEE_DEMANDS_MAX
+        };
         let mut of_key = vec![Sources::default(); self.store.keys.len()];
         for block in writers.chunks(SOURCES) {
             if (self.stop)() {
@@ -346,20 +383,26 @@ impl Weak<'_> {
             reach.follow(block, asked.clone().map(|place| node_of(*place)));
             for place in asked {
                 let read = &self.store.reads[*place];
-                let seen = reach.sources_of(node_of(*place));
+                let mut seen = reach.sources_of(node_of(*place));
+                if let (true, Source::Loose(writer)) = (visible.has_known_edges, read.source) {
+                    seen.remove(reach.sources_of(writer));
+                }
                 for source in seen.common(of_key[read.key as usize]) {
                     if block[source] != read.txn {
                         demands.add(block[source], *place);
                     }
                 }
+                if demands.known.len() > limit && demands.broken.is_none() {
+                    return Err(format!(
+                        "the search reached its limit of {limit} constraints between writes"
+                    ));
+                }
             }
 
             keys.into_iter()
                 .for_each(|key| of_key[key] = Sources::default());
-            if demands.known.len() > DEMANDS_MAX {
-                return Err(format!(
-                    "the search reached its limit of {DEMANDS_MAX} constraints between writes"
-                ));
+            if demands.broken.is_some() {
+                break;
             }
         }
         Ok(())

@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashSet;
 use tribunal_histories::Process;
 
-use super::Executor;
+use super::{Executor, STOP_EVERY};
+use crate::request::Stop;
 use crate::transactions::graph::TxnId;
 use crate::transactions::store::CommittedStore;
 
@@ -74,16 +75,24 @@ impl SessionProgress {
 
 /// Looks for an order of all transactions that keeps the order of each session, and in which each transaction finds
 /// what it read.
-pub(in crate::transactions) fn execute(store: &CommittedStore) -> Option<Vec<TxnId>> {
-    Executor::new(store).run_sessions(SessionProgress::new(store))
+pub(in crate::transactions) fn execute(
+    store: &CommittedStore,
+    stop: Stop<'_>,
+) -> Option<Vec<TxnId>> {
+    Executor::new(store).run_sessions(SessionProgress::new(store), stop)
 }
 
 impl Executor<'_> {
-    fn run_sessions(mut self, mut progress: SessionProgress) -> Option<Vec<TxnId>> {
+    fn run_sessions(mut self, mut progress: SessionProgress, stop: Stop<'_>) -> Option<Vec<TxnId>> {
         // The index at which to continue among the open transactions, and the states that led nowhere.
         let (mut skipped, mut failed) = (0, FxHashSet::default());
-        let (mut longest, mut taken_back) = (0, 0);
+        let (mut longest, mut taken_back, mut steps) = (0, 0, 0_usize);
         while self.taken.len() < self.store.txns.len() {
+            steps += 1;
+            if steps.is_multiple_of(STOP_EVERY) && stop() {
+                return None;
+            }
+
             if let Some((place, go_on_at)) = self.next_ready(&progress.open, skipped) {
                 self.take(progress.advance(place), go_on_at);
                 skipped = 0;

@@ -6,6 +6,7 @@
 use serde::Serialize;
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::property;
+use tribunal_checkers::transactions::level::Level;
 use tribunal_checkers::verdict::{Counterexample, Dependency, DependencyKind, Judgement};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::util::quantity::grouped;
@@ -154,7 +155,7 @@ fn sentence(history: &History, anomaly: &Anomaly, checker: &str) -> Option<Strin
         Anomaly::TornRead { transfer, .. } => {
             format!("{checker}: it saw only one side of {}", request(transfer)?)
         }
-        Anomaly::Isolation { cycle, .. } => of_cycle(cycle)?,
+        Anomaly::Isolation { cycle, level, .. } => of_cycle(cycle, level.level)?,
         Anomaly::Unconverged { .. } => checker.to_owned(),
         Anomaly::Stuck { .. } | Anomaly::Property { .. } | Anomaly::Contradiction { .. } => {
             return None;
@@ -177,14 +178,14 @@ pub(super) fn listed(elements: &[Value]) -> String {
 }
 
 /// Describes a cycle of two transactions.
-fn of_cycle(cycle: &[Dependency]) -> Option<String> {
+fn of_cycle(cycle: &[Dependency], level: Level) -> Option<String> {
     use DependencyKind::{RealTime, Rw, Session, Wr, Ww};
 
     let [one, other] = cycle else {
         return None;
     };
     // The missed write comes first, so that each pair is matched in only one order.
-    let (first, second) = if one.kind == Rw {
+    let (first, second) = if one.kind == Rw || one.kind == Ww && other.kind != Rw {
         (one, other)
     } else {
         (other, one)
@@ -212,7 +213,13 @@ fn of_cycle(cycle: &[Dependency]) -> Option<String> {
         (Wr, Wr) => {
             "circular information flow: two transactions each saw the other's write".to_owned()
         }
-        (Ww, Ww) => "dirty write: two transactions overwrote each other".to_owned(),
+        (Ww, Ww) if level == Level::ReadUncommitted => {
+            "dirty write: two transactions overwrote each other".to_owned()
+        }
+        // At these levels, an order of writes follows from a read that returned one although the other was visible.
+        (Ww, Ww | RealTime | Session) if matches!(level, Level::ReadAtomic | Level::Causal) => {
+            format!("stale read: a transaction missed a write to {missed} that it had to see")
+        }
         _ => return None,
     })
 }
