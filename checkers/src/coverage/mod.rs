@@ -96,6 +96,8 @@ pub struct Coverage<K = ValueId> {
     has_idle_update: bool,
     /// True if a read of nil was not counted.
     has_blind_read: bool,
+    /// True if that was after an update of its object.
+    has_blind_read_of_update: bool,
 }
 
 impl<K: Hash + Eq> Coverage<K> {
@@ -127,6 +129,7 @@ impl<K: Hash + Eq> Coverage<K> {
             updates: 0,
             has_idle_update: false,
             has_blind_read: false,
+            has_blind_read_of_update: false,
         }
     }
 
@@ -163,6 +166,10 @@ impl<K: Hash + Eq> Coverage<K> {
             && matches!(operation.function, "read" | "r" | "get");
         if is_blind {
             self.has_blind_read = true;
+            self.has_blind_read_of_update |= self
+                .objects
+                .get(&key)
+                .is_some_and(|it| it.accesses.has_update());
             return;
         }
 
@@ -280,7 +287,7 @@ impl<K: Hash + Eq> Coverage<K> {
             "no update changed the initial state, so the reads had nothing to contradict; write other values"
         } else if self.updates == 0 {
             "no update succeeded, so the reads had nothing to contradict; record updates that succeed"
-        } else if self.has_blind_read {
+        } else if self.has_blind_read_of_update {
             "the reads after updates returned only nil, which says nothing; if it means that the value was missing, add `--nil-read absent`"
         } else {
             "no update was followed by a successful read of its object, so all may be lost; record reads that succeed"

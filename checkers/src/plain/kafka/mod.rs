@@ -153,6 +153,7 @@ fn check(
         ops.push(read(history, &operation)?);
     }
 
+    reading::restore_numeric_keys(&mut ops);
     let logs = LogHistory::of(ops);
     let statistics = Statistics {
         partitions: logs.placed.len() as u64,

@@ -133,6 +133,30 @@ pub(super) fn read(history: &History, operation: &Operation) -> Result<KafkaOp, 
     })
 }
 
+/// Gives the logs in results of polls the names that sends use. In a JSON object, the number 7 becomes `"7"`.
+pub(super) fn restore_numeric_keys(ops: &mut [KafkaOp]) {
+    let sent = ops.iter().flat_map(|op| &op.exchange.sent);
+    let sent = BTreeSet::from_iter(sent.map(|it| it.key.clone()));
+    if sent.iter().all(|key| key.as_int().is_none()) {
+        return;
+    }
+
+    let restored = |key: Value| match key.as_name().map(str::parse) {
+        Some(Ok(number)) if !sent.contains(&key) => Value::Int(number),
+        _ => key,
+    };
+    for KafkaOp { exchange, .. } in ops {
+        let found = std::mem::take(&mut exchange.found).into_iter();
+        exchange.found = found
+            .map(|(key, messages)| (restored(key), messages))
+            .collect();
+        exchange.asked = exchange
+            .asked
+            .take()
+            .map(|keys| keys.into_iter().map(restored).collect());
+    }
+}
+
 /// Returns the logs that were reassigned during an operation.
 fn rebalanced(history: &History, operation: &Operation) -> BTreeSet<Value> {
     let returned = operation.returned.unwrap_or(operation.invoked);
