@@ -10,7 +10,7 @@ use super::ballots::{Part, TieBreaker};
 use super::{Ballot, NodeNames, Payload, spelling};
 use crate::{NodeSet, Role, Value};
 
-const FIELD_COUNT: usize = 19;
+const FIELD_COUNT: usize = 20;
 
 /// Returns the index of one of our fields. Each event needs a dozen lookups, and a match is quicker than a search.
 fn field_index(name: &str) -> Option<usize> {
@@ -34,6 +34,7 @@ fn field_index(name: &str) -> Option<usize> {
         b"node" => 16,
         b"group" => 17,
         b"seq" => 18,
+        b"leader" => 19,
         _ => return None,
     })
 }

@@ -79,6 +79,7 @@ impl Protocol {
                 "apply",
                 "snapshot",
                 "configuration",
+                "follow",
             ],
             Self::Paxos => &[
                 "start",
@@ -215,6 +216,14 @@ pub enum RaftEvent {
         /// The old voters during joint consensus. Otherwise empty.
         #[serde(serialize_with = "as_names")]
         outgoing: NodeSet,
+    },
+    /// It learned which node leads a term. That may be itself.
+    Follow {
+        /// The term.
+        term: u64,
+        /// Its leader.
+        #[serde(serialize_with = "as_name")]
+        leader: NodeId,
     },
 }
 
@@ -378,6 +387,7 @@ impl ProtocolEvent {
             Self::Start { .. } => "start",
             Self::Raft(R::Term { .. }) => "term",
             Self::Raft(R::Vote { .. }) => "vote",
+            Self::Raft(R::Follow { .. }) => "follow",
             Self::Raft(R::Append { .. }) => "append",
             Self::Raft(R::Truncate { .. }) => "truncate",
             Self::Raft(R::Commit { .. }) => "commit",

@@ -221,6 +221,10 @@ fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<
             term: term()?,
             candidate: names.resolve(&fields.text("candidate")?)?,
         },
+        "follow" => RaftEvent::Follow {
+            term: term()?,
+            leader: names.resolve(&fields.text("leader")?)?,
+        },
         "role" => RaftEvent::Role {
             term: term()?,
             role: fields.role("role")?,
@@ -371,6 +375,7 @@ mod tests {
         for line in [
             r#"{"tribunal":"raft/1","event":"start","wiped":true}"#,
             r#"{"tribunal":"raft/1","event":"vote","term":2,"candidate":"n3"}"#,
+            r#"{"tribunal":"raft/1","event":"follow","term":2,"leader":"n3"}"#,
             r#"{"tribunal":"raft/1","event":"role","term":2,"role":"pre-candidate"}"#,
             r#"{"tribunal":"raft/1","event":"append","index":1,"term":2}"#,
             r#"{"tribunal":"raft/1","event":"configuration","voters":["n1","n2"],"outgoing":["n3"]}"#,

@@ -13,6 +13,9 @@ use tribunal_histories::protocol_events::{LineError, NodeNames, Protocol, VERSIO
 /// A capture for the second part of a ballot, which a single one cannot take as a pair.
 const PROPOSER: &str = "proposer";
 
+/// The ending of a capture that gives a field a second place in the line, as in `group_2`.
+const SECOND: &str = "_2";
+
 /// The fields that say whose event it is.
 const OWNER_FIELDS: [&str; 2] = ["node", "group"];
 
@@ -230,7 +233,18 @@ impl Matcher {
     }
 
     fn names(&self) -> impl Iterator<Item = &str> {
-        self.regex.capture_names().flatten()
+        self.regex
+            .capture_names()
+            .flatten()
+            .filter(|it| !it.ends_with(SECOND))
+    }
+
+    /// Returns what a field has captured, in either of its places.
+    fn captured<'t>(captures: &Captures<'t>, name: &str) -> Option<&'t str> {
+        let found = captures
+            .name(name)
+            .or_else(|| captures.name(&format!("{name}{SECOND}")));
+        found.map(|it| it.as_str())
     }
 
     fn captures(&self, name: &str) -> bool {
@@ -243,7 +257,7 @@ impl Matcher {
         let mut matches = candidates.filter_map(|text| self.regex.captures(text));
         let missing = |captures: &Captures<'_>| {
             self.names()
-                .filter(|name| captures.name(name).is_none())
+                .filter(|name| Self::captured(captures, name).is_none())
                 .count()
         };
         let mut captures = matches.next()?;
@@ -252,8 +266,12 @@ impl Matcher {
             captures = [captures].into_iter().chain(matches).min_by_key(missing)?;
         }
 
-        let captured =
-            |name: &str| Some((name.to_owned(), field(name, captures.name(name)?.as_str())));
+        let captured = |name: &str| {
+            Some((
+                name.to_owned(),
+                field(name, Self::captured(&captures, name)?),
+            ))
+        };
         Some(self.names().filter_map(captured).collect())
     }
 }

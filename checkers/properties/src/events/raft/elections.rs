@@ -1,6 +1,7 @@
 //! Election safety, single votes and leader completeness.
 
 use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
 use std::ops::Bound::{Excluded, Unbounded};
 
 use tribunal_histories::{ByNode, NodeId, NodeSet};
@@ -16,6 +17,9 @@ use crate::raft::{election_safety, leader_completeness, vote_once};
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Elections {
     leaders: BTreeMap<u64, Leader>,
+    /// The leader that was first named for each term. A file or a prefix may give a node another name than its peers do, so
+    /// these are compared only with each other.
+    followed: Followed,
     /// The log that a node had in each term that it led, if it has reported every entry. Later events can refute that.
     presumed_logs: ByNode<BTreeMap<u64, Outline>>,
     /// The last entry that the leader of each term has committed, unless an earlier leader has committed more. So the
@@ -29,6 +33,16 @@ pub(super) struct Elections {
     votes: ByNode<BTreeMap<u64, (NodeId, Witness)>>,
     /// The nodes that voted for a candidate in a term, and have lost their disks since.
     wiped_votes: BTreeMap<(u64, NodeId), NodeSet>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Followed(BTreeMap<u64, (NodeId, Witness)>);
+
+/// Adds nothing to the digest of a state if no node reports `follow`.
+impl Hash for Followed {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.iter().for_each(|entry| entry.hash(state));
+    }
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -143,6 +157,29 @@ impl Elections {
             cx.name(at.node)
         );
         Problem::violation(&election_safety::INFO, &[leader.witness.0, at], sentence).fail()
+    }
+
+    pub(super) fn follow(
+        &mut self,
+        cx: &mut Context,
+        at: Origin,
+        term: u64,
+        leader: NodeId,
+    ) -> Checked {
+        let (first, before) = *self
+            .followed
+            .0
+            .entry(term)
+            .or_insert((leader, DiagnosticOnly(at)));
+        if first == leader {
+            return Ok(());
+        }
+
+        let [one, first, other, second] =
+            [before.0.node, first, at.node, leader].map(|node| cx.name(node));
+        let sentence =
+            format!("in term {term}, {one} took {first} for the leader, and {other} took {second}");
+        Problem::violation(&election_safety::INFO, &[before.0, at], sentence).fail()
     }
 
     /// Checks the log of the leader of a term, the first time that it is known.

@@ -152,6 +152,7 @@ impl Raft {
                 }
                 self.elections.vote(cx, at, term, candidate)
             }
+            RaftEvent::Follow { term, leader } => self.elections.follow(cx, at, term, leader),
             RaftEvent::Role { term, role } => self.set_role(cx, at, term, role),
             RaftEvent::Append { index, term, value } => {
                 self.append(cx, at, index.into(), Entry { term, value })
