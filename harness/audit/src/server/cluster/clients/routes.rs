@@ -2,7 +2,7 @@
 //!
 //! For example, client 0 belongs to n1, which refuses a write and names n3. Its next two updates go to n3. Then it tries
 //! n1 again, and after another refusal it stays away twice as long. Its reads stay at n1 for as long as n1 answers them,
-//! because that is where they may be stale.
+//! because that is where they may be stale. A follower that only gives unknown outcomes counts as refusing too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,13 @@ use super::hints::{Aliases, Hint};
 /// The number of successes after which a client first returns to its own node, and the most.
 const STAY_MIN: u32 = 2;
 const STAY_MAX: u32 = 16;
+
+/// Unknown outcomes cost a timeout or a larger search, so a client returns less often to a node that gives them.
+const STAY_AFTER_UNKNOWN: u32 = 64;
+
+/// The number of unknown outcomes in a row after which clients leave a node, and the last one that accepted an update.
+const UNKNOWN_MAX: u32 = 2;
+const UNKNOWN_AT_LEADER_MAX: u32 = 8;
 
 /// After this many failures without any success, only one in so many operations of a kind is made.
 const TRIES_MIN: u32 = 8;
@@ -47,6 +54,8 @@ pub(super) struct Routes {
     /// The nodes that are down, paused, cut off or removed. Their own clients stay with them, and no others come.
     pub(super) absent: NodeSet,
     detours: BTreeMap<(usize, Access), Detour>,
+    /// The number of unknown outcomes at each node since its last success.
+    unknown: BTreeMap<(NodeId, Access), u32>,
     /// The operations that have succeeded. The system may lack the others.
     working: BTreeSet<(Access, &'static str)>,
     /// The number of times that each of the others has failed since the cluster began to serve, or was left out.
@@ -116,8 +125,12 @@ impl Routes {
         if ended.kind == Kind::Fail && self.working.iter().any(|it| it.0 == access) {
             *self.missing.entry(ended.call.function).or_default() += 1;
         }
-        if ended.kind == Kind::Info || ended.is_timeout || is_shared {
+        let is_unknown = ended.kind == Kind::Info || ended.is_timeout;
+        if is_shared || is_unknown && self.absent.contains(node) {
             self.detours.remove(&(client, access));
+            return;
+        }
+        if is_unknown && !self.count_unknown(ended) {
             return;
         }
         if !self.is_refusal(&ended.call) {
@@ -144,9 +157,11 @@ impl Routes {
             .chain(untried.iter())
             .find(|it| untried.contains(*it))
             .unwrap_or(node);
-        let stay = old.map_or(STAY_MIN, |it| {
-            (it.stay << u32::from(it.left == 0)).min(STAY_MAX)
-        });
+        let stay = match old {
+            _ if is_unknown => STAY_AFTER_UNKNOWN,
+            Some(old) => (old.stay << u32::from(old.left == 0)).min(STAY_MAX),
+            None => STAY_MIN,
+        };
         self.detours.insert(
             (client, access),
             Detour {
@@ -158,9 +173,25 @@ impl Routes {
         );
     }
 
+    /// Counts an unknown outcome. Returns whether its node has given too many.
+    fn count_unknown(&mut self, ended: &Ended) -> bool {
+        let limit = if self.accepting == Some(ended.node) {
+            UNKNOWN_AT_LEADER_MAX
+        } else {
+            UNKNOWN_MAX
+        };
+        let count = self
+            .unknown
+            .entry((ended.node, self.access(&ended.call)))
+            .or_default();
+        *count += 1;
+        *count >= limit
+    }
+
     fn record_success(&mut self, client: usize, ended: &Ended, is_shared: bool) {
         let access = self.access(&ended.call);
         self.working.insert((access, ended.call.function));
+        self.unknown.remove(&(ended.node, access));
         if access == Access::Update {
             self.accepting = Some(ended.node).filter(|_| !is_shared);
             self.numbers
@@ -219,7 +250,11 @@ mod tests {
                 thread: 0,
                 node,
                 call: call.clone(),
-                kind: if is_served { Kind::Ok } else { Kind::Fail },
+                kind: match error {
+                    _ if is_served => Kind::Ok,
+                    "HTTP 500" => Kind::Info,
+                    _ => Kind::Fail,
+                },
                 value: Value::text(error),
                 is_timeout: false,
                 at_us: 0,
@@ -247,6 +282,12 @@ mod tests {
             assert_eq!(visits(&mut routes, "write", error, 10), expected, "{error}");
             assert_eq!(routes.leader(), Some(NodeId(3)));
         }
+    }
+
+    #[test]
+    fn a_client_leaves_nodes_that_only_give_unknown_outcomes() {
+        let mut routes = routes();
+        assert_eq!(visits(&mut routes, "write", "HTTP 500", 12), "112233444444");
     }
 
     #[test]
