@@ -5,7 +5,7 @@ use std::path::Path;
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::investigate::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
-use tribunal_engine::judge::level::{DIVERGENCE, STALE_READ};
+use tribunal_engine::judge::level::STALE_READ;
 use tribunal_engine::judge::signature_of;
 use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
@@ -298,8 +298,7 @@ fn needs_no_fault(finding: &Finding) -> bool {
 /// Returns advice for a system that may promise less than was checked.
 fn level_advice(finding: &Finding) -> Vec<&'static str> {
     let mut advice = Vec::new();
-    let may_be_lag = signature_of(decisive(&finding.verdict))
-        .is_some_and(|it| [STALE_READ, DIVERGENCE].contains(&it));
+    let may_be_lag = signature_of(decisive(&finding.verdict)) == Some(STALE_READ);
     if may_be_lag && finding.subject.weaker_level.is_none() && needs_no_fault(finding) {
         advice.push("This needs no fault. If reads may be stale, use `--level stale-reads`, or begin the subject file with `level = \"stale-reads\"`. That still finds lost writes and diverging replicas.");
     }

@@ -22,10 +22,7 @@ const MATCHES: &str = " ~ ";
 pub(crate) enum Reply {
     Success(Json),
     /// An HTTP status other than 2xx with its body, or an error of Redis.
-    Error {
-        status: Option<i64>,
-        message: String,
-    },
+    Error(String),
 }
 
 /// Reads the body of a reply as JSON, or else as text.

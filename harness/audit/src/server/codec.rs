@@ -9,6 +9,8 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::{kafka, large_values, transactions};
 use tribunal_histories::{Kind, Value};
 
+use super::client::error::Detail;
+
 /// Returns the expected form of an operation's result, in words, and whether a value has that form. Forms that the
 /// workload itself checks are accepted here.
 fn result(workload: Declarations, returns: Returns, value: &Value) -> (&'static str, bool) {
@@ -52,6 +54,14 @@ struct ClientReply {
     /// True if the client keeps nothing of an operation with an unknown outcome, so that it need not be restarted.
     #[serde(default)]
     reusable: bool,
+    /// What the built-in client knows about its error.
+    detail: Option<Detail>,
+}
+
+/// Returns the text and the detail of the error in a line of the built-in client.
+pub(crate) fn error_detail(line: &str) -> Option<(Value, Detail)> {
+    let reply: ClientReply = serde_json::from_str(line).ok()?;
+    Some((reply.error, reply.detail?))
 }
 
 /// Returns whether a client's line says that its process can continue as a new client.
@@ -206,7 +216,7 @@ mod tests {
         Ok nil
         `value` is missing; for `read` it must be a number, or null
         for `read`, `value` must be a number, or null
-        unknown field `result`, expected one of `type`, `value`, `error`, `unframed`, `reusable` at line 1 column 21
+        unknown field `result`, expected one of `type`, `value`, `error`, `unframed`, `reusable`, `detail` at line 1 column 21
         expected ident at line 1 column 2
         Ok 3
         Info "gone"

@@ -14,6 +14,7 @@ use tribunal_histories::{EventRecord, NodeSet};
 
 use super::ablation::EvidenceSource;
 use super::assertions::Received;
+use super::client::error::Details;
 use super::crash::EarlierCrash;
 use super::crash_copies::CrashCopies;
 use super::hang::{EarlierHang, Stalls};
@@ -44,6 +45,14 @@ pub(crate) struct NodeEnds {
 pub struct EndedRun {
     /// What clients saw, and what the nemesis did.
     pub(super) events: Vec<EventRecord>,
+    #[serde(default = "Details::missing")]
+    pub(super) error_details: Details,
+    /// The kinds of operations that succeed without faults.
+    #[serde(default)]
+    pub(super) working: Vec<String>,
+    /// True if the nodes certainly exchanged no message during the workload.
+    #[serde(default)]
+    pub(super) were_isolated: bool,
     /// The number of events before everything was healed. `None` if that never happened.
     pub(super) healed_after: Option<usize>,
     /// The number of events between that and the final operations.
@@ -102,6 +111,9 @@ impl EndedRun {
     pub(super) fn convert_earlier_format(&mut self, settings: &Settings, nodes: usize) {
         if let Some(hang) = self.earlier_hang.take() {
             self.stalls = hang.convert(settings);
+        }
+        if self.error_details.is_missing {
+            self.error_details = Details::of_earlier_release(&self.events);
         }
         if !self.ends.is_empty() {
             return;

@@ -52,6 +52,9 @@ pub(super) fn run_and_judge(
     let outcome = run_world(recipe, folder, stop);
     interference.check()?;
 
+    // The world returns the files that it was given. The recipe has this one, and a copy that remains does no harm.
+    let _ = fs::remove_file(folder.with_file_name(copies::BASELINE));
+
     // Only the runs of a sweep can show something new, so others stop at once.
     let is_new = recipe.script.is_none() && !recipe.is_replay;
     let later = delayed(stop, CHECKING_GRACE);
@@ -209,7 +212,13 @@ fn this_program() -> Result<Command, String> {
 /// Returns the last line of a run's log.
 fn last_log_line(folder: &Path) -> String {
     let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
-    stderr.lines().last().unwrap_or_default().to_owned()
+    match stderr
+        .lines()
+        .find_map(|it| it.find("panicked at").map(|start| &it[start..]))
+    {
+        Some(panic) => format!("{panic}; this is a bug in Tribunal, and {LOG} has more"),
+        None => stderr.lines().last().unwrap_or_default().to_owned(),
+    }
 }
 
 /// Waits until a process has ended, or until it should stop.

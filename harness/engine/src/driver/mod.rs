@@ -20,6 +20,7 @@ mod subtotal;
 mod tests;
 mod unchecked;
 
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
@@ -33,7 +34,7 @@ pub use self::listener::{KeptRun, Listener, Phase};
 pub use self::requested::Requested;
 use self::subtotal::Expected;
 pub use self::subtotal::Subtotal;
-use crate::conclude::{Conclusion, Expectations};
+use crate::conclude::{Conclusion, Expectations, ledger};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{Excusing, Standing, known_in};
 use crate::plan::lineage::Lineage;
@@ -88,6 +89,8 @@ struct Driver<'a> {
     groups: Groups,
     /// The number of runs that a search has not derived from others.
     plain_runs: u64,
+    /// True if the sweep has ended early, because a required operation fails even without faults.
+    is_set_up_wrongly: bool,
 }
 
 impl Test<'_> {
@@ -112,6 +115,7 @@ impl Test<'_> {
             found: Vec::new(),
             groups: Groups::default(),
             plain_runs: 0,
+            is_set_up_wrongly: false,
         };
         driver.run()
     }
@@ -136,13 +140,18 @@ impl Driver<'_> {
         self.investigate_by_property(&mut swept)?;
         let left_out = self.investigate_groups()?;
 
-        let expected = Expectations {
+        let rows = test
+            .requested
+            .rows(self.subjects, test.options, &swept, self.plain_runs);
+        let mut expected = Expectations {
             runs: test.requested.runs(self.subjects, test.options),
-            rows: &test
-                .requested
-                .rows(self.subjects, test.options, &swept, self.plain_runs),
+            rows: &rows,
             accept_untested: test.accept_untested,
         };
+        // More runs would not help, so the report does not ask for them.
+        if self.is_set_up_wrongly {
+            (expected.runs, expected.rows) = (None, &[]);
+        }
         let mut conclusion = Conclusion::of(
             self.subjects,
             swept.totals,
@@ -166,6 +175,7 @@ impl Driver<'_> {
         let Test {
             options,
             interrupted,
+            accept_untested,
             ..
         } = self.test;
         let is_grouped = Vec::from_iter(self.subjects.iter().copied().map(groups_failures));
@@ -187,7 +197,15 @@ impl Driver<'_> {
                         standing.seen += u64::from(known_in(outcomes).any(|id| *id == standing.id));
                     }
                 }
-                self.listener.run_ended(ended, totals)
+                self.listener.run_ended(ended, totals)?;
+
+                self.is_set_up_wrongly = !accept_untested.contains(&Topic::Operations)
+                    && ledger::is_hopeless(self.subjects, totals);
+                if self.is_set_up_wrongly {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
             },
         );
 

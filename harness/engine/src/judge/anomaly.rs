@@ -191,7 +191,9 @@ impl Anomaly {
 
         let mut sources = match self {
             Self::Contradiction { .. } => reads::impossible_sources(history, &wrong),
-            Self::StaleRead { .. } | Self::ContradictoryReads { .. } => Vec::new(),
+            Self::StaleRead { .. } | Self::ContradictoryReads { .. } | Self::Unconverged { .. } => {
+                Vec::new()
+            }
             Self::UnwrittenValue { value, .. } => {
                 return Vec::from_iter(reads::first_writer(history, value).map(|it| it.invoked));
             }

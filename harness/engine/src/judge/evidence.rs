@@ -175,6 +175,12 @@ impl Evidence {
         if !run.omissions.is_empty() {
             self.omissions.extend(run.omissions.iter().cloned());
             let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
+            if examples
+                .iter()
+                .any(|it| matches!(it, Omission::ErrorTookEffect { .. }))
+            {
+                examples.retain(|it| !matches!(it, Omission::RefusalNotListed { .. }));
+            }
             examples.dedup_by(|later, first| later.is_like(first));
             self.omissions = examples.into_iter().collect();
         }

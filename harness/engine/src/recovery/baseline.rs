@@ -66,6 +66,11 @@ impl Baseline {
         self.kinds.iter().find(|it| it.kind == kind)
     }
 
+    /// Lists the kinds of operations that have succeeded.
+    pub fn kinds(&self) -> impl Iterator<Item = &str> {
+        self.kinds.iter().map(|it| &*it.kind)
+    }
+
     /// Returns the number of nodes that serve a kind of operation.
     pub fn serving(&self, kind: &str) -> usize {
         self.of(kind).map_or(0, |it| it.serving)

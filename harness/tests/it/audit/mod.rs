@@ -10,6 +10,7 @@ mod custom;
 #[cfg(target_os = "linux")]
 mod databases;
 pub(crate) mod file;
+mod first_run;
 mod hosts;
 pub(crate) mod maelstrom;
 mod maelstrom_defaults;

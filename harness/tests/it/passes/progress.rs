@@ -78,7 +78,7 @@ fn each_node_must_answer_its_final_reads() {
     audits(
         &store(&restart("n3")),
         "0 --set it=works => all 3 nodes accept writes; survives the loss of any one node (kill)
-         1 --set it=node-refuses => n3 failed every final read for 4 s
+         1 --set it=node-refuses => n3 failed every final read for 4
          2 --set it=cas-never => no cas succeeded",
     );
 }

@@ -11,6 +11,7 @@ use crate::config::error::{CommandLine, ConfigError, Text, ensure, named, wrong}
 use crate::config::image::HealthCheckConfig;
 use crate::config::placeholders::is_node_name;
 use crate::config::spanned::Spanned;
+use crate::config::tables::client::templates;
 use crate::config::tables::node::Ports;
 use crate::config::tables::schedule::names;
 use crate::config::tables::{
@@ -135,6 +136,16 @@ impl Tables {
         (group.first, group.others) = (table.first.clone(), table.others.clone());
         group.environment = table.environment.clone();
         (group.in_order, group.takes_faults) = (table.in_order, table.faults);
+        if let Some(wait) = table.wait_for_first.as_ref().filter(|it| *it.get_ref()) {
+            let write = self.operation.get("write");
+            let texts = write
+                .map(|it| templates(&it.request, it.content()))
+                .unwrap_or_default();
+            let why = "`wait_for_first` needs an [operation.write] with {key}; otherwise, make the first node a group \
+                with a `health` check of its own, and name it in `after`";
+            ensure(texts.iter().any(|it| it.contains("{key")), wait, why)?;
+            group.waits_for_first = true;
+        }
         let after =
             |name: &Text| Dependency::new(name.get_ref(), Condition::Healthy, name.span().start);
         group.after = table.after.iter().map(after).collect();

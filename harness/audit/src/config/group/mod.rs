@@ -52,6 +52,8 @@ pub(crate) struct Group {
     pub(crate) prefix: String,
     /// True if each node starts only after the previous ones are healthy.
     pub(crate) in_order: bool,
+    /// True if the others start only after the first has accepted a write.
+    pub(crate) waits_for_first: bool,
     pub(crate) after: Vec<Dependency>,
     /// True if random faults may hit it. `None` until that is decided.
     pub(crate) takes_faults: Option<bool>,

@@ -53,7 +53,7 @@ impl Settings {
         } else if network == NetworkKind::Namespaces && (has("127.0.0.1") || has("localhost")) {
             "In network namespaces, each node has its own address. The server must listen on {host}, not on 127.0.0.1."
         } else if !node.others.is_empty() && !node.in_order {
-            "If the other nodes can join only once the first is up, add `in_order = true`."
+            "If the other nodes can join only once the first is up, add `in_order = true`. If it must lead first, add `wait_for_first = true`."
         } else if self.has_fixed_ports() && node.stated_ports.is_empty() && has("{peers") {
             "{peers} is right only once all nodes have opened their ports. State them, as in `ports = [9001, 9002, 9003]`."
         } else {

@@ -86,7 +86,7 @@ pub(crate) struct OperationTable {
     pub(crate) form: Value,
     /// The part of the reply that is the operation's result. Default: the whole reply.
     pub(crate) result: Option<Text>,
-    /// The part of the reply that is false, null or 0 if the operation had no effect; or a comparison, such as
+    /// The part of the reply that is false, null or 0 if the operation did not succeed; or a comparison, such as
     /// `reply == OK`, without which the outcome is unknown.
     pub(crate) ok_if: Option<Text>,
     /// Errors that mean "no value", such as `[404]`; `""` stands for an empty result.
@@ -481,11 +481,11 @@ impl ClientTable {
                     self.address().is_some()
                 }
                 Value::Text(text) => !text.is_empty(),
-                Value::Int(status) => self.http.is_some() && (300..600).contains(status),
+                Value::Int(status) => self.http.is_some() && (201..600).contains(status),
                 _ => false,
             };
             let why = format!(
-                "{error} is not an error; expected a part of an error message or, for HTTP, a status from 300 to 599"
+                "{error} is not an error; expected a part of an error message or, for HTTP, a status from 201 to 599"
             );
             ensure(is_error, place, why)?;
         }

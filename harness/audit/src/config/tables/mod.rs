@@ -162,6 +162,8 @@ pub(crate) struct NodeTable {
     /// Each node waits until the previous ones are healthy.
     #[serde(default)]
     pub(crate) in_order: bool,
+    /// The other nodes start only once the first has accepted a write, of a key that no workload uses.
+    pub(crate) wait_for_first: Option<Spanned<bool>>,
     /// The number of nodes; only in a group. Default: 1.
     pub(crate) count: Option<usize>,
     /// Groups that must be healthy first; only in a group.
@@ -240,6 +242,9 @@ pub(crate) struct StopTable {
 pub(crate) struct SetupTable {
     /// The program.
     pub(crate) command: CommandLine,
+    /// Repeats it until it succeeds or its time is over, as when it needs a leader.
+    #[serde(default)]
+    pub(crate) retry: bool,
     /// Its time limit.
     #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,

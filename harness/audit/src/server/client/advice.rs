@@ -7,12 +7,11 @@ use tribunal_engine::plan::declarations::Returns;
 use tribunal_engine::plan::declarations::defaults::usual_name;
 use tribunal_histories::{EventRecord, Kind, Process};
 
-use super::classify::{ERROR_REPLY, UNACKNOWLEDGED};
 use super::conventions;
+use super::error::{Cause, Detail, Details};
 use super::request::{Placeholders, Template};
 use super::results::shows_data;
 use crate::config::placeholders::replace_placeholders;
-use crate::config::reply::{MISSING_PART, parse_body};
 use crate::config::settings::Settings;
 use crate::config::tables::client::templates;
 use crate::output::shown;
@@ -43,9 +42,9 @@ pub(crate) fn exchange(client: ClientSetup<'_>, event: &EventRecord, error: &str
 pub(crate) fn mistake_in_reads(
     client: ClientSetup<'_>,
     events: &[EventRecord],
+    details: &Details,
     error: &str,
 ) -> Option<String> {
-    let reply = QuotedReply::of(error).filter(|_| client.uses_tables)?;
     let declared = |event: &EventRecord| {
         client
             .settings
@@ -68,6 +67,9 @@ pub(crate) fn mistake_in_reads(
     };
 
     let failed = events.iter().rfind(has_error)?;
+    let reply = details
+        .of(failed)
+        .filter(|it| client.uses_tables && it.is_reply())?;
     let (function, exchange) = (
         usual_name(&failed.function),
         exchange(client, failed, error),
@@ -80,12 +82,12 @@ pub(crate) fn mistake_in_reads(
         .take_while(|it| it.process != Process::Nemesis && !has_data(it));
     let is_from_start = beginning.any(|it| has_error(&it)) && !reply.mentions_leader;
 
-    let is_missing = error.starts_with(MISSING_PART);
+    let is_missing = reply.cause == Cause::MissingPart;
     let never_works = is_from_start
         && successes().next().is_none()
         && events.iter().any(|it| it.kind == Kind::Ok);
     if is_missing && !events.iter().any(has_data) || never_works {
-        let remedy = remedy(client.settings, function, error);
+        let remedy = remedy(client.settings, function, reply);
         return Some(format!(
             "no read has returned data: {exchange}; {remedy}, and see `tribunal logs`"
         ));
@@ -144,51 +146,15 @@ fn request(settings: &Settings, workload: &str, call: &Json) -> Option<String> {
     })
 }
 
-/// A server's reply, as the error of an operation quotes it.
-pub(crate) struct QuotedReply {
-    status: Option<u16>,
-    message: String,
-    /// True if it seems to send the client to another node.
-    pub(crate) mentions_leader: bool,
-}
+impl Detail {
+    /// Returns false if there was no reply, as after a lost connection.
+    pub(crate) fn is_reply(&self) -> bool {
+        !matches!(self.cause, Cause::NoReply | Cause::NoTable)
+    }
 
-impl QuotedReply {
-    /// Returns `None` if the error is not about a reply, as after a lost connection.
-    pub(crate) fn of(error: &str) -> Option<Self> {
-        let (start, text) = error.split_once(": ").unwrap_or((error, ""));
-        let status = start
-            .strip_prefix("HTTP ")
-            .and_then(|it| it.trim_end_matches(':').parse().ok());
-        let is_quoted = [ERROR_REPLY, UNACKNOWLEDGED, MISSING_PART]
-            .iter()
-            .any(|it| start.starts_with(it));
-        // The errors of Redis begin with a word in capitals.
-        let is_of_redis = error
-            .split(' ')
-            .next()?
-            .bytes()
-            .all(|it| it.is_ascii_uppercase());
-        let text = if status.is_some() || is_quoted {
-            text
-        } else {
-            is_of_redis.then_some(error)?
-        };
-
-        // Headers may follow the body.
-        let first = serde_json::Deserializer::from_str(text)
-            .into_iter::<Json>()
-            .next();
-        let body = first
-            .and_then(Result::ok)
-            .filter(Json::is_object)
-            .unwrap_or_else(|| parse_body(text));
-        let message = conventions::error(&body)
-            .or_else(|| conventions::messages(&body).next().map(str::to_owned));
-        Some(Self {
-            status,
-            message: message.unwrap_or_default(),
-            mentions_leader: conventions::mentions_leader(&text.into()),
-        })
+    /// Returns whether the same line of the subject file probably covers both errors.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        (self.setting, self.entry()) == (other.setting, other.entry())
     }
 
     /// Returns an entry for a list of the subject file: the first words of the message, or else the status.
@@ -205,10 +171,11 @@ impl QuotedReply {
         }
     }
 
-    /// Returns the entry for `definite`, unless the reply suggests that the request may still take effect.
+    /// Returns the entry for `definite`, unless the reply suggests that the request may still take effect, or fits any error.
     pub(crate) fn definite(&self) -> Option<String> {
-        self.entry()
-            .filter(|_| !conventions::is_uncertain(&self.message))
+        self.entry().filter(|_| {
+            !conventions::is_unfinished(&self.message) && !conventions::is_bare_error(&self.message)
+        })
     }
 
     /// Returns the entry for `absent`, if the reply seems to say that there is no value.
@@ -222,19 +189,30 @@ impl QuotedReply {
 }
 
 /// Says what to change if an operation always ends with this error.
-pub(crate) fn remedy(settings: &Settings, function: &str, error: &str) -> String {
+pub(crate) fn remedy(settings: &Settings, function: &str, error: &Detail) -> String {
     let table = format!("[operation.{function}]");
-    match QuotedReply::of(error) {
-        Some(_) if error.starts_with(MISSING_PART) => format!("check `request`, `result`, `ok_if` and `absent` in {table}"),
-        Some(reply) if reply.mentions_leader => "check that the nodes reach each other and elect a leader".to_owned(),
-        Some(_) if error.starts_with(UNACKNOWLEDGED) => {
+    match error.cause {
+        Cause::MissingPart => format!("check `request`, `result`, `ok_if` and `absent` in {table}"),
+        _ if error.mentions_leader => "check that the nodes reach each other and elect a leader".to_owned(),
+        Cause::Unacknowledged => {
             format!("if that means success, say so in {table}, as in `ok_if = \"reply == DONE\"`; otherwise check `request`")
         }
-        Some(_) => format!("check `request` and `body` in {table}"),
-        None if error.starts_with("reply") => format!("check `request` and `ok_if` in {table}"),
-        None if settings.tables.client.get_ref().tcp.is_some() => {
+        Cause::FalseFlag => format!("check `request` and `ok_if` in {table}"),
+        Cause::ErrorReply => match bare_number(settings, function) {
+            Some(name) => format!("check `request` and `body` in {table}: \"{{{name}}}\" sends a number, and \"{{{name} as text}}\" a string"),
+            None => format!("check `request` and `body` in {table}"),
+        },
+        _ if settings.tables.client.get_ref().tcp.is_some() => {
             "check `tcp` and `line_end` in [client], and that the server ends its reply with a line break".to_owned()
         }
-        None => format!("check the address and the protocol in [client], and `request` in {table}"),
+        _ => format!("check the address and the protocol in [client], and `request` in {table}"),
     }
+}
+
+/// Returns a placeholder that the body of an operation sends as a JSON number.
+fn bare_number(settings: &Settings, function: &str) -> Option<&'static str> {
+    let body = settings.tables.operation.get(function)?.body.to_string();
+    ["value", "new", "old"]
+        .into_iter()
+        .find(|name| body.contains(&format!("\"{{{name}}}\"")))
 }

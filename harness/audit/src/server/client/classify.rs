@@ -6,22 +6,23 @@
 //! |---|---|
 //! | `{"error":"not leader"}` | failed |
 //! | `{"error":"disk full"}` | unknown, because the error is not listed |
+//! | `{"ok":false,"error":"quorum lost"}` | unknown, even with `ok_if = "reply.ok"` |
 //! | `{"ok":true,"note":"not leader, forwarded"}` | succeeded |
+
+use std::borrow::Cow;
 
 use serde_json::{Value as Json, json};
 use tribunal_engine::plan::declarations::{Operation, Returns};
 use tribunal_histories::Value;
 
 use super::conventions;
-use super::error::Error;
+use super::error::{Cause, Detail, Error, Setting};
 use super::http::Headers;
 use crate::config::reply::{Condition, KEY, MISSING_PART, Reply, ReplyPath, parse_body, text_of};
 use crate::config::tables::client::{ClientTable, OperationTable};
 use crate::output::shown;
 
-/// The beginnings of the errors for replies without an error status.
-pub(super) const ERROR_REPLY: &str = "error reply";
-pub(super) const UNACKNOWLEDGED: &str = "no acknowledgement";
+const HTTP_OK: u16 = 200;
 
 /// The number of characters that are kept of a hint at the end of a long reply.
 const HINT_LETTERS: usize = 100;
@@ -39,10 +40,10 @@ enum Check {
     /// There is no `ok_if`, or it selects a text, which may be an error too.
     Open,
     Passed,
-    /// The flag has this false value, so the operation has had no effect.
+    /// The flag has this false value.
     Unset(Json),
     /// A comparison is false, or its part is missing. That says nothing about the effect.
-    Failed(String),
+    Failed(Error),
 }
 
 /// Everything that gives a reply its meaning.
@@ -51,20 +52,33 @@ pub(super) struct Classifier<'a> {
     pub(super) table: &'a OperationTable,
     pub(super) operation: Operation,
     pub(super) key: &'a str,
+    pub(super) status: Option<u16>,
     pub(super) headers: &'a Headers,
     pub(super) is_own_workload: bool,
 }
 
 impl Classifier<'_> {
-    /// Returns the result of the operation that got this reply.
     pub(super) fn result(&self, reply: &Reply) -> Result<Json, Error> {
-        let result = match reply {
-            Reply::Success(body) => self.of_body(body),
-            Reply::Error { status, message } => self.of_error(*status, message),
+        let (result, body) = match reply {
+            Reply::Success(body) => (self.of_body(body), Cow::Borrowed(body)),
+            Reply::Error(message) => {
+                let body = parse_body(message);
+                (self.of_error(message, &body), Cow::Owned(body))
+            }
         };
-        result.map_err(|error| match error {
-            Error::Definite(why) => Error::Definite(why + &self.hints()),
-            Error::Indeterminate(why) => Error::Indeterminate(why + &self.hints()),
+
+        result.map_err(|mut error| {
+            let hints = self.hints();
+            let message = conventions::error(&body)
+                .or_else(|| conventions::messages(&body).next().map(str::to_owned));
+            *error.detail = Detail {
+                status: self.status.filter(|it| *it != HTTP_OK),
+                message: shown(&message.unwrap_or_default()),
+                mentions_leader: !hints.is_empty() || conventions::mentions_leader(&body),
+                ..*error.detail
+            };
+            error.text += &hints;
+            error
         })
     }
 
@@ -77,14 +91,14 @@ impl Classifier<'_> {
         Vec::from_iter(hints.map(|(name, value)| format!(" ({name}: {})", shown(value)))).concat()
     }
 
-    fn of_error(&self, status: Option<i64>, message: &str) -> Result<Json, Error> {
+    fn of_error(&self, message: &str, body: &Json) -> Result<Json, Error> {
         let has_text = |_, part: &str| !part.is_empty() && message.contains(part);
-        let class = self.listed(status, &parse_body(message), has_text);
-        let why = match status {
+        let why = match self.status {
             Some(status) => format!("HTTP {status}: {}", quoted(message)),
             None => quoted(message),
         };
-        class.unwrap_or(Class::Indeterminate).result(why)
+        let error = Error::indeterminate(why).caused_by(Cause::ErrorReply);
+        Class::apply(self.listed(body, has_text), error)
     }
 
     /// Classifies a reply whose status, if it has one, means success.
@@ -97,7 +111,10 @@ impl Classifier<'_> {
             .replace(KEY, self.key);
         let result = ReplyPath::parse_with_headers(&path).and_then(|it| self.select(&it, body));
         let (check, value) = (self.check(body), result.as_ref().ok());
-        let with_body = |what: &str| format!("{what}: {}", quoted(&text_of(body)));
+        let error_reply = || match self.status.filter(|it| *it != HTTP_OK) {
+            Some(status) => with_body(Cause::ErrorReply, &format!("HTTP {status}"), body),
+            None => with_body(Cause::ErrorReply, "error reply", body),
+        };
 
         let envelope = self.envelope(body, value);
         let error = conventions::error(&envelope).filter(|_| !matches!(check, Check::Passed));
@@ -112,31 +129,21 @@ impl Classifier<'_> {
             Some(value) if !self.is_unexpected_text(value) => message_has(&envelope, part),
             _ => error_has(&envelope, part),
         };
-        let class = self.listed(None, body, has_text);
+        let class = self.listed(body, has_text);
 
         match (class, check) {
             (None | Some(Class::Definite), Check::Unset(flag)) => {
-                let is_uncertain =
-                    class.is_none() && error.is_some_and(|it| conventions::is_uncertain(&it));
-                let class = if is_uncertain {
-                    Class::Indeterminate
-                } else {
-                    Class::Definite
-                };
-                return class.result(self.describe_unset(&flag, body));
+                return Err(self.of_false_flag(&flag, body, class.is_some()));
             }
-            (Some(class), _) => return class.result(with_body(ERROR_REPLY)),
-            (None, Check::Failed(why)) => return Err(Error::Indeterminate(why)),
+            (Some(_), _) => return Class::apply(class, error_reply()),
+            (None, Check::Failed(error)) => return Err(error),
             (None, Check::Open | Check::Passed) => {}
         }
-        if error
-            .as_ref()
-            .is_some_and(|it| !self.is_harmless(it, body, value))
-        {
-            return Err(Error::Indeterminate(with_body(ERROR_REPLY)));
+        if error.is_some_and(|it| !self.is_harmless(&it, body, value)) {
+            return Err(error_reply());
         }
 
-        let value = result.map_err(Error::Indeterminate)?;
+        let value = result.map_err(missing_part)?;
         // This comes last, because a refusal may have an empty value too.
         if value == "" && self.table.absent.contains(&Value::text("")) {
             return Ok(Json::Null);
@@ -144,30 +151,26 @@ impl Classifier<'_> {
         if self.client.tcp.is_some() {
             let has_result = self.table.result.is_some() && !value.is_null();
             if path == "reply" && self.is_unexpected_text(&value) {
-                return Err(Error::Indeterminate(with_body(&format!(
-                    "{MISSING_PART} plain result"
-                ))));
+                let what = format!("{MISSING_PART} plain result");
+                return Err(with_body(Cause::MissingPart, &what, body));
             }
             if self.needs_acknowledgement() && !is_acknowledged && !has_result {
-                return Err(Error::Indeterminate(with_body(UNACKNOWLEDGED)));
+                return Err(unacknowledged(body));
             }
         }
         Ok(value)
     }
 
     /// Returns the first list that has the reply's status, a condition that holds, or one of its texts.
-    fn listed(
-        &self,
-        status: Option<i64>,
-        body: &Json,
-        has_text: impl Fn(Class, &str) -> bool,
-    ) -> Option<Class> {
+    fn listed(&self, body: &Json, has_text: impl Fn(Class, &str) -> bool) -> Option<Class> {
         let matches = |class, entry: &Value| match entry {
             Value::Text(text) if Condition::is_comparison(text) => {
                 Condition::parse(text).and_then(|it| it.holds(body)) == Ok(true)
             }
             Value::Text(part) => has_text(class, part),
-            _ => status.is_some() && entry.as_int() == status,
+            _ => self
+                .status
+                .is_some_and(|it| entry.as_int() == Some(it.into())),
         };
 
         let lists = [
@@ -202,22 +205,38 @@ impl Classifier<'_> {
                     (true, true) if part.is_string() || part.is_object() => Check::Open,
                     (true, _) => Check::Passed,
                     (false, true) => Check::Unset(part),
-                    (false, false) => {
-                        Check::Failed(format!("{UNACKNOWLEDGED}: {}", quoted(&text_of(body))))
-                    }
+                    (false, false) => Check::Failed(unacknowledged(body)),
                 },
             )
         });
-        checked.unwrap_or_else(Check::Failed)
+        checked.unwrap_or_else(|why| Check::Failed(missing_part(why)))
     }
 
-    fn describe_unset(&self, flag: &Json, body: &Json) -> String {
+    /// A false flag means a failure, unless an error beside it leaves the outcome open.
+    fn of_false_flag(&self, flag: &Json, body: &Json, is_listed: bool) -> Error {
+        let mut reasons = conventions::reasons(body);
+        reasons.retain(|it| !it.is_empty() && ![self.key, self.operation.name].contains(&&**it));
+        let is_comparison = self.operation.may_be_refused();
+        let is_plain = |it: &String| conventions::denies_effect(it, is_comparison);
+        let is_definite = is_listed || reasons.is_empty() || reasons.iter().any(is_plain);
+
         let path = self.table.ok_if.as_ref().map_or("", |it| it.get_ref());
+        let mut text = format!("{path} is {flag}");
         // The usual refusals of a user's workload are recognised by their equal errors, and bodies may vary.
-        if flag == body || self.is_own_workload && !conventions::mentions_leader(body) {
-            return format!("{path} is {flag}");
+        let is_usual = is_definite && self.is_own_workload && !conventions::mentions_leader(body);
+        if flag != body && !is_usual {
+            text += &format!(": {}", quoted(&text_of(body)));
         }
-        format!("{path} is {flag}: {}", quoted(&text_of(body)))
+
+        let mut error = Error::indeterminate(text).caused_by(Cause::FalseFlag);
+        error.is_definite = is_definite;
+        let setting = if is_listed {
+            Setting::Definite
+        } else {
+            Setting::OkIf
+        };
+        error.detail.setting = is_definite.then_some(setting);
+        error
     }
 
     /// Returns the reply without its result, if that may be any text that a client has stored.
@@ -299,13 +318,29 @@ impl Classifier<'_> {
 }
 
 impl Class {
-    fn result(self, why: String) -> Result<Json, Error> {
-        match self {
-            Self::Absent => Ok(Json::Null),
-            Self::Indeterminate => Err(Error::Indeterminate(why)),
-            Self::Definite => Err(Error::Definite(why)),
-        }
+    /// Gives an error the outcome of its list.
+    fn apply(class: Option<Self>, mut error: Error) -> Result<Json, Error> {
+        error.is_definite = class == Some(Self::Definite);
+        error.detail.setting = match class {
+            None => None,
+            Some(Self::Absent) => return Ok(Json::Null),
+            Some(Self::Indeterminate) => Some(Setting::Indeterminate),
+            Some(Self::Definite) => Some(Setting::Definite),
+        };
+        Err(error)
     }
+}
+
+fn with_body(cause: Cause, what: &str, body: &Json) -> Error {
+    Error::indeterminate(format!("{what}: {}", quoted(&text_of(body)))).caused_by(cause)
+}
+
+fn unacknowledged(body: &Json) -> Error {
+    with_body(Cause::Unacknowledged, "no acknowledgement", body)
+}
+
+fn missing_part(why: String) -> Error {
+    Error::indeterminate(why).caused_by(Cause::MissingPart)
 }
 
 /// Returns whether an error has a listed text: in a value, as the name of a field that is true or reports the error, or as

@@ -83,7 +83,7 @@ impl Connections {
                 .open(address)
                 .map(|stream| BufReader::with_capacity(BUFFER_BYTES, stream))
                 .map_err(|error| {
-                    Error::Definite(format!("cannot connect to {address}: {error}"))
+                    Error::definite(format!("cannot connect to {address}: {error}"))
                 })?,
         };
 
@@ -95,7 +95,7 @@ impl Connections {
             .and_then(|()| receive(&mut stream));
         let (reply, after) = received.map_err(|error| {
             self.refuses_codings |= error.kind() == io::ErrorKind::Unsupported;
-            Error::Indeterminate(error.to_string())
+            Error::indeterminate(error.to_string())
         })?;
         if after == After::StaysOpen {
             self.idle.insert(address.to_owned(), stream);

@@ -1,6 +1,7 @@
 //! Recognises the usual ways in which a reply reports success or an error: `OK`, `ERR busy`, `{"ok":false}`.
 //!
-//! An error that is only recognised here never counts as definite, so a wrong guess cannot blame the server.
+//! An error that is only recognised here has an unknown outcome, so a wrong guess cannot blame the server. The one
+//! exception needs a false `ok_if` too: see [`denies_effect`].
 
 use serde_json::Value as Json;
 
@@ -39,20 +40,22 @@ const ERROR_WORDS: &[&str] = &[
     "unavailable",
     "retry",
 ];
-const REFUSALS: &[&str] = &[
-    "notleader",
-    "nottheleader",
-    "notaleader",
-    "noleader",
-    "wrongleader",
+const REFUSALS: &[&str] = &["notleader", "nottheleader", "notaleader", "wrongleader"];
+const MISMATCHES: &[&str] = &[
+    "differs",
+    "mismatch",
+    "notmatch",
+    "comparefailed",
+    "keynotfound",
 ];
-const UNCERTAIN: &[&str] = &[
+/// With these, a bare message reports an error, although its status means success.
+const UNFINISHED: &[&str] = &[
     "timeout",
     "timedout",
     "deadline",
-    "leadershiplost",
-    "lostleadership",
-    "noquorum",
+    "leadership",
+    "quorum",
+    "noleader",
 ];
 const ABSENCES: &[&str] = &[
     "notfound",
@@ -121,7 +124,8 @@ pub(super) fn is_large_value(text: &str) -> bool {
 fn is_filled(value: &Json) -> bool {
     match value {
         Json::String(text) => {
-            !NO_ERROR.contains(&&*letters(text)) && !begins_with(text, SUCCESS_WORDS)
+            let letters = letters(text);
+            !NO_ERROR.contains(&&*letters) && !SUCCESS_WORDS.contains(&&*letters)
         }
         Json::Array(items) => items.iter().any(is_filled),
         Json::Object(fields) => fields.values().any(is_filled),
@@ -156,7 +160,7 @@ pub(super) fn error(body: &Json) -> Option<String> {
     }
 
     let is_error_code = |code: &Json| matches!(code.as_u64(), Some(400..600));
-    let is_described = |text: &str| has_phrase(text, REFUSALS) || is_uncertain(text);
+    let is_described = |text: &str| has_phrase(text, REFUSALS) || is_unfinished(text);
     let has_failed = fields(body, FLAG_FIELDS).any(|it| it.1 == false || it.1 == "false")
         || fields(body, &["status", "code"]).any(|it| is_error_code(it.1))
         || messages(body).any(|it| begins_with(it, ERROR_WORDS))
@@ -164,9 +168,61 @@ pub(super) fn error(body: &Json) -> Option<String> {
     has_failed.then(|| messages(body).next().unwrap_or_default().to_owned())
 }
 
-/// Returns whether an error suggests that the request may still take effect.
-pub(super) fn is_uncertain(message: &str) -> bool {
-    has_phrase(message, UNCERTAIN)
+/// Returns whether a message only says that there was an error.
+pub(super) fn is_bare_error(message: &str) -> bool {
+    matches!(
+        &*letters(message),
+        "err" | "error" | "fail" | "failed" | "failure"
+    )
+}
+
+pub(super) fn is_unfinished(message: &str) -> bool {
+    has_phrase(message, UNFINISHED)
+}
+
+/// Lists everything in a reply that may say why it has failed, whatever the fields are called: words, sentences, codes and
+/// flags. Numbers, names such as `n2`, addresses and single words in lists are data.
+pub(super) fn reasons(body: &Json) -> Vec<String> {
+    fn sentences(value: &Json) -> Vec<String> {
+        match value {
+            Json::String(text) if text.trim().contains(' ') => vec![text.clone()],
+            Json::Array(items) => items.iter().flat_map(sentences).collect(),
+            Json::Object(fields) => fields.values().flat_map(sentences).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    let Json::Object(fields) = body else {
+        return sentences(body);
+    };
+    let mut found = Vec::from_iter(error_fields(body).map(|it| it.0.clone()));
+    for (name, value) in fields.iter().filter(|it| is_filled(it.1)) {
+        let is_code = has_phrase(name, &["err", "code", "status"]) && *value != 200;
+        match value {
+            Json::Object(_) => found.extend(reasons(value)),
+            Json::Bool(_) if FLAG_FIELDS.contains(&&*letters(name)) => {}
+            Json::Bool(_) => found.push(name.clone()),
+            Json::String(text) if !text.contains(char::is_numeric) && !is_large_value(text) => {
+                found.push(text.clone())
+            }
+            _ if is_code => found.push(text_of(value)),
+            _ => found.extend(sentences(value)),
+        }
+    }
+    found
+}
+
+/// Returns whether a reason says plainly that nothing happened: the node does not lead, or a comparison has failed.
+pub(super) fn denies_effect(reason: &str, is_comparison: bool) -> bool {
+    let clause = reason
+        .split([',', ';', '(', '.'])
+        .next()
+        .unwrap_or_default();
+    let clause = letters(clause.trim_end_matches(|it: char| !it.is_alphabetic()));
+    let is_refusal = REFUSALS.iter().any(|it| clause.ends_with(it));
+    let is_mismatch =
+        has_phrase(reason, MISMATCHES) && !has_phrase(reason, &["leader", "term", "log"]);
+    (is_refusal || is_comparison && is_mismatch) && !is_unfinished(reason)
 }
 
 /// Returns whether an error seems to say that a key has no value.

@@ -45,17 +45,6 @@ pub(crate) struct Options {
     pub(crate) folder: PathBuf,
 }
 
-/// The error of a compare-and-set that has observed another value, unlike one that lost a conflict.
-pub(crate) const VALUE_DIFFERS: &str = "the value differs";
-
-/// The error of a conditional creation whose refusal a read has disproved.
-pub(crate) const REFUSED_BUT_ABSENT: &str =
-    "a write with If-None-Match was told that its object exists, but a read then found none";
-
-/// The start of the error of a listing that has shown a deleted object. Its name follows.
-pub(crate) const LISTED_AFTER_DELETE: &str =
-    "an object is still listed after its delete was acknowledged";
-
 /// The file in the folder of a run with a line for each warning of the server.
 const WARNINGS_FILE: &str = "warnings.txt";
 

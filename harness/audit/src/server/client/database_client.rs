@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 
 use super::database::{OPTIONS, Options, Task};
-use super::error::{Error, SetupError};
+use super::error::{Cause, Error, Setting, SetupError};
 use super::request::Placeholders;
 use super::{aws_settings, mysql_settings, postgres_settings};
 use crate::config::database::running::{REPLICA_PASSWORD, URL_PASSWORD};
 use crate::config::database::url::{Protocol, Url};
 use crate::config::error::Text;
 use crate::config::tables::Tables;
+use crate::config::tables::client::lists;
 
 /// Time limit for one connection attempt or request of a task.
 const TASK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -135,6 +136,17 @@ impl<'a> Target<'a> {
             .to_string())
     }
 
+    /// Applies `indeterminate` to an error, and `definite` if it is the server's answer to a commit.
+    pub(super) fn classify(&self, mut error: Error, answers_commit: bool) -> Error {
+        let client = self.tables.client.get_ref();
+        if lists(&client.indeterminate, &error.text) {
+            (error.is_definite, error.detail.setting) = (false, Some(Setting::Indeterminate));
+        } else if answers_commit && !error.is_definite && lists(&client.definite, &error.text) {
+            (error.is_definite, error.detail.setting) = (true, Some(Setting::Definite));
+        }
+        error
+    }
+
     /// Returns the time limit for one request. Operations need none, because the audit has its own.
     pub(super) fn timeout(&self) -> Option<Duration> {
         match self.options.task {
@@ -143,6 +155,10 @@ impl<'a> Target<'a> {
             _ => Some(TASK_TIMEOUT),
         }
     }
+}
+
+pub(super) fn value_differs() -> Error {
+    Error::definite("the value differs").caused_by(Cause::ValueDiffers)
 }
 
 /// Succeeds if the server answers. It may refuse the login, because `[setup]` has yet to create the user.

@@ -39,21 +39,22 @@ impl Request {
         template: &Template<'_>,
         placeholders: &Placeholders<'_>,
     ) -> Result<Self, String> {
-        let (mut headers, mut has_host, mut content_type) =
-            (String::new(), false, "application/json".to_owned());
+        let (mut headers, mut has_host, mut content_type) = (String::new(), false, None);
         for (name, value) in fill_headers(client, template, placeholders)? {
             has_host |= name.eq_ignore_ascii_case("host");
             if name.eq_ignore_ascii_case("content-type") {
-                content_type = value;
+                content_type = Some(value);
             } else {
                 headers += &format!("{name}: {value}\r\n");
             }
         }
         if template.is_form {
-            FORM.clone_into(&mut content_type);
+            content_type = Some(FORM.to_owned());
         }
 
-        let is_form = content_type.to_lowercase().starts_with(FORM);
+        let is_form = content_type
+            .as_ref()
+            .is_some_and(|it| it.to_lowercase().starts_with(FORM));
         let body = match template.body {
             body if body.is_nil() => String::new(),
             Value::Text(text) if is_form => fill_escaped(text, placeholders)?,
@@ -62,10 +63,12 @@ impl Request {
                 json => json.to_string(),
             },
         };
-        headers += &format!(
-            "Content-Type: {content_type}\r\nContent-Length: {}\r\n",
-            body.len()
-        );
+        // Some servers refuse an empty body that is announced as JSON.
+        let usual = (!body.is_empty()).then_some("application/json");
+        if let Some(content_type) = content_type.as_deref().or(usual) {
+            headers += &format!("Content-Type: {content_type}\r\n");
+        }
+        headers += &format!("Content-Length: {}\r\n", body.len());
 
         let words = template.words.get_ref();
         Ok(Self {
@@ -176,14 +179,11 @@ pub(super) struct Response {
 
 impl Response {
     pub(super) fn reply(&self) -> Reply {
-        let text = self.text.as_str();
+        let text = self.text.trim();
         match self.status {
             200..300 if text.is_empty() => Reply::Success(Json::Null),
             200..300 => Reply::Success(parse_body(text)),
-            status => Reply::Error {
-                status: Some(status.into()),
-                message: text.to_owned(),
-            },
+            _ => Reply::Error(text.to_owned()),
         }
     }
 }
@@ -244,7 +244,7 @@ pub(super) fn receive(stream: &mut dyn BufRead, method: &str) -> io::Result<(Res
         .iter()
         .rev()
         .try_fold(body, |body, coding| decode(body, coding))?;
-    let text = String::from_utf8_lossy(&body).trim().to_owned();
+    let text = String::from_utf8_lossy(&body).into_owned();
     let Head {
         status, headers, ..
     } = head;

@@ -74,8 +74,7 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
     poll(&nodes, |index| {
         match clients[index].send(&template, &Json::Null, &|_| false) {
             Ok(Reply::Success(reply)) => condition.holds(&reply),
-            Ok(Reply::Error { message: why, .. })
-            | Err(Error::Definite(why) | Error::Indeterminate(why)) => Err(why),
+            Ok(Reply::Error(text)) | Err(Error { text, .. }) => Err(text),
         }
     })
 }

@@ -44,10 +44,10 @@ pub(super) fn ask(tables: &Tables, arguments: &[String]) -> anyhow::Result<()> {
         line?;
         let reply = client.request(&operation, &numbers, declared);
         let reply = reply.and_then(|it| client.interpret(&operation, &Json::Null, declared, &it));
-        let answer = match reply.and_then(|it| lines(action, &it).map_err(Error::Indeterminate)) {
+        let answer = match reply.and_then(|it| lines(action, &it).map_err(Error::indeterminate)) {
             Ok(lines) => (0, lines.join("\n")),
-            Err(Error::Definite(why)) => (REFUSED, why),
-            Err(Error::Indeterminate(why)) => (UNKNOWN, why),
+            Err(error) if error.is_definite => (REFUSED, error.text),
+            Err(error) => (UNKNOWN, error.text),
         };
         io::stdout().write_all(format!("{}\n", json!(answer)).as_bytes())?;
     }

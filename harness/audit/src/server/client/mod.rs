@@ -20,7 +20,7 @@ mod conventions;
 pub(super) mod database;
 #[cfg(feature = "databases")]
 mod database_client;
-mod error;
+pub(super) mod error;
 mod http;
 pub(super) mod leader;
 pub(super) mod membership;
@@ -52,7 +52,7 @@ use tribunal_histories::Value;
 
 use self::classify::Classifier;
 use self::connections::{BUFFER_BYTES, Connections};
-use self::error::Error;
+use self::error::{Cause, Detail, Error};
 use self::http::{After, Headers};
 use self::redirect::Target;
 use self::request::{Placeholders, Template};
@@ -64,9 +64,6 @@ use crate::output::shown;
 
 /// The first argument by which this program is started as a client.
 pub const CLIENT: &str = "built-in-client";
-
-/// The beginning of the error for an operation without a table.
-pub(super) const NO_TABLE: &str = "the subject file has no";
 
 const REDIRECTS_MAX: usize = 8;
 
@@ -144,9 +141,17 @@ fn serve(mut perform: impl FnMut(&Json) -> Json) -> io::Result<()> {
 fn outcome(result: Result<Json, Error>, is_read: bool, is_unframed: bool) -> Json {
     let mut line = match result {
         Ok(value) => Json::from_iter([("type", "ok".into()), ("value", value)]),
-        Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
-        Err(Error::Definite(why) | Error::Indeterminate(why)) => {
-            json!({"type": "fail", "error": why})
+        Err(error) => {
+            let kind = if error.is_definite || is_read {
+                "fail"
+            } else {
+                "info"
+            };
+            let mut line = json!({"type": kind, "error": error.text});
+            if *error.detail != Detail::default() {
+                line["detail"] = json!(error.detail);
+            }
+            line
         }
     };
 
@@ -163,7 +168,8 @@ struct Client<'a> {
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
     connections: Connections,
-    /// The headers of the last reply in HTTP.
+    /// The status and the headers of the last reply in HTTP.
+    status: Option<u16>,
     headers: Headers,
 }
 
@@ -175,6 +181,7 @@ impl<'a> Client<'a> {
             variables,
             // Operations need no time limit, because the audit has its own.
             connections: Connections::new((workload == leader::WATCH).then_some(leader::TIMEOUT)),
+            status: None,
             headers: Headers::new(),
         }
     }
@@ -184,7 +191,8 @@ impl<'a> Client<'a> {
         let function = call["f"].as_str().unwrap_or_default();
         let operation = self.tables.declarations(self.workload).of(function);
         let Some(table) = self.tables.operation.get(function) else {
-            return json!({"type": "fail", "error": format!("{NO_TABLE} [operation.{function}]")});
+            let error = Error::definite(format!("the subject file has no [operation.{function}]"));
+            return outcome(Err(error.caused_by(Cause::NoTable)), false, false);
         };
 
         let mut exchange = None;
@@ -241,25 +249,25 @@ impl<'a> Client<'a> {
         let client = self.tables.client.get_ref();
         let placeholders = self.placeholders(call);
         let address = client.address().map_or("", |address| address.get_ref());
-        let mut address = placeholders.fill(address).map_err(Error::Definite)?;
+        let mut address = placeholders.fill(address).map_err(Error::definite)?;
         // Only its own node can answer a question about the leader or the members.
         if [leader::WATCH, membership::ASK].contains(&self.workload) {
             address.truncate(address.find(',').unwrap_or(address.len()));
         }
         if client.tcp.is_some() {
             let request = tcp::request(template, &placeholders, client.line_end())
-                .map_err(Error::Definite)?;
+                .map_err(Error::definite)?;
             return self.connections.exchange(&address, &request, tcp::receive);
         }
         if client.redis.is_some() {
-            let request = redis::request(template.words, &placeholders).map_err(Error::Definite)?;
+            let request = redis::request(template.words, &placeholders).map_err(Error::definite)?;
             return self.connections.exchange(&address, &request, |stream| {
                 Ok((redis::receive(stream)?, After::StaysOpen))
             });
         }
 
         let mut request =
-            http::Request::new(client, template, &placeholders).map_err(Error::Definite)?;
+            http::Request::new(client, template, &placeholders).map_err(Error::definite)?;
         if self.connections.refuses_codings {
             request.refuse_codings();
         }
@@ -276,13 +284,16 @@ impl<'a> Client<'a> {
                     .exchange(&target.address, &request.encode(&target), receive)
                 {
                     // OpenBao, for example, redirects a request that it has forwarded without getting an answer.
-                    Err(Error::Definite(why)) if hop > 0 => {
-                        return Err(Error::Indeterminate(format!("after a redirect: {why}")));
+                    Err(error) if error.is_definite && hop > 0 => {
+                        return Err(Error::indeterminate(format!(
+                            "after a redirect: {}",
+                            error.text
+                        )));
                     }
                     result => result?,
                 };
             let mut reply = response.reply();
-            self.headers = response.headers;
+            (self.status, self.headers) = (Some(response.status), response.headers);
             let (Some(location), true) = (self.headers.get("location"), follows(response.status))
             else {
                 return Ok(reply);
@@ -290,14 +301,14 @@ impl<'a> Client<'a> {
 
             let nodes = placeholders.text(REDIRECTS).unwrap_or_default();
             let Some(next) = target.redirected(location, &nodes) else {
-                if let Reply::Error { message, .. } = &mut reply {
+                if let Reply::Error(message) = &mut reply {
                     *message = format!("{location} is not an HTTP address of a node. {message}");
                 }
                 return Ok(reply);
             };
             target = next;
         }
-        Err(Error::Indeterminate(format!(
+        Err(Error::indeterminate(format!(
             "more than {REDIRECTS_MAX} redirects"
         )))
     }
@@ -314,7 +325,7 @@ impl<'a> Client<'a> {
             && self.connections.was_unframed
             && matches!(reply, Reply::Success(Json::Null))
         {
-            return Err(Error::Indeterminate(
+            return Err(Error::indeterminate(
                 "the reply ended after its head".to_owned(),
             ));
         }
@@ -324,6 +335,7 @@ impl<'a> Client<'a> {
             table,
             operation,
             key: &self.placeholders(call).fill(KEY).unwrap_or_default(),
+            status: self.status,
             headers: &self.headers,
             is_own_workload: self.tables.workload.contains_key(self.workload),
         };

@@ -24,10 +24,7 @@ pub(super) fn receive(stream: &mut dyn BufRead) -> io::Result<Reply> {
     let value = resp::Decoder::new(BufReader::new(stream)).decode()?;
     Ok(match to_json(value) {
         Ok(body) => Reply::Success(body),
-        Err(message) => Reply::Error {
-            status: None,
-            message,
-        },
+        Err(message) => Reply::Error(message),
     })
 }
 

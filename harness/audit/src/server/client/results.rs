@@ -3,6 +3,8 @@
 //! If an earlier read has returned 3, the subject file's request and `result` are right, and the server is wrong. An
 //! earlier null, 0 or empty list proves nothing: a wrong request finds no data either.
 
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::declarations::defaults::usual_name;
 use tribunal_engine::plan::declarations::{Declarations, Operation, is_read_step};
@@ -17,11 +19,27 @@ use crate::server::codec;
 /// The property that each result has the shape that its operation requires.
 pub(crate) const RESULTS: &str = "results";
 
-/// The start of the SQL client's result for a key with several rows. Their values follow.
-pub(crate) const DUPLICATE_ROWS: &str = "several rows for one key: ";
+/// A result of a database's client that no correct server causes. It may be a part of a transaction.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Defect {
+    /// The values of all rows for one key.
+    DuplicateRows(Vec<Json>),
+    /// The size of an object that is empty, or only begins like one that was written.
+    DamagedObject(String),
+}
 
-/// The start of the S3 client's result for an object that is empty, or only begins like one that it wrote.
-pub(crate) const DAMAGED_OBJECT: &str = "a damaged object";
+impl Defect {
+    pub(super) fn find(result: &Json) -> Option<Self> {
+        match result {
+            Json::Array(items) => items.iter().find_map(Self::find),
+            Json::Object(fields) => Self::deserialize(result)
+                .ok()
+                .or_else(|| fields.values().find_map(Self::find)),
+            _ => None,
+        }
+    }
+}
 
 /// A line of the built-in client that does not fit its operation.
 pub(crate) struct WrongResult<'a> {
@@ -41,16 +59,10 @@ impl WrongResult<'_> {
         if self.workload.has_logs() {
             return None;
         }
-        if let Some(result) = self
-            .line
-            .split('"')
-            .find(|it| it.starts_with(DAMAGED_OBJECT))
-        {
-            return Some(invalid(
-                RESULTS,
-                vec![self.node],
-                vec![format!("a read returned {result}")],
-            ));
+        let defect = Defect::find(&self.parsed()["value"]);
+        if let Some(Defect::DamagedObject(size)) = defect {
+            let sentence = format!("a read returned a damaged object {size}");
+            return Some(invalid(RESULTS, vec![self.node], vec![sentence]));
         }
 
         let function = usual_name(self.call.function);
@@ -60,10 +72,13 @@ impl WrongResult<'_> {
                 && shows_data(self.workload.of(function), &event.value)
         })?;
 
-        if let Some((_, rest)) = self.line.split_once(DUPLICATE_ROWS) {
+        if let Some(Defect::DuplicateRows(values)) = defect {
             let sentences = vec![
                 "duplicate rows: a read returned several rows for one primary key".to_owned(),
-                format!("Their values were {}.", shown(rest.split('"').next()?)),
+                format!(
+                    "Their values were {}.",
+                    shown(&Json::from(values).to_string())
+                ),
             ];
             return Some(invalid(RESULTS, vec![self.node], sentences));
         }
@@ -94,7 +109,7 @@ impl WrongResult<'_> {
 
     /// Suggests a key of the subject file that fits the result.
     fn suggestion(&self) -> Option<String> {
-        let line: serde_json::Value = serde_json::from_str(self.line).ok()?;
+        let line = self.parsed();
         let result = &line["value"];
         if result.is_object() {
             return Some("To select a field, write `result = \"reply.FIELD\"`.".to_owned());
@@ -112,8 +127,12 @@ impl WrongResult<'_> {
         )
     }
 
+    fn parsed(&self) -> Json {
+        serde_json::from_str(self.line).unwrap_or_default()
+    }
+
     fn describe(&self) -> Vec<String> {
-        let line: serde_json::Value = serde_json::from_str(self.line).unwrap_or_default();
+        let line = self.parsed();
         let function = usual_name(self.call.function);
         let result = shown(&line["value"].to_string());
         let request = shown(&codec::request(self.workload, self.call));

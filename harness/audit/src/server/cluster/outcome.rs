@@ -79,7 +79,7 @@ impl Cluster {
     pub(super) fn into_ended_run(self, mut driven: Driven, stalls: Stalls) -> EndedRun {
         let run = self.run;
         let nodes = self.nodes.into_record(&run);
-        let reproducer = run.reproducer();
+        let (reproducer, were_isolated) = (run.reproducer(), run.are_nodes_isolated());
 
         // Overlapping and scheduled faults are short on purpose.
         if run.profile.has_overlap || !run.plan.schedule.is_empty() {
@@ -122,6 +122,9 @@ impl Cluster {
 
         EndedRun {
             reproducer,
+            error_details: run.error_details,
+            working: run.recovery.baseline.kinds().map(str::to_owned).collect(),
+            were_isolated,
             healed_after: driven.healed_after,
             probe_events: self
                 .recovered

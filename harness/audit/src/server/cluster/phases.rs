@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::plan::generator::seq;
+use tribunal_engine::plan::generator::{Call, seq};
 use tribunal_engine::plan::nemesis::Nemesis;
-use tribunal_engine::plan::workload::witnesses::with_witnesses;
+use tribunal_engine::plan::workload::witnesses::{spare_key, with_witnesses};
 use tribunal_engine::recovery::Baseline;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
+use tribunal_histories::{Kind, NodeSet, Value};
 
 use super::Cluster;
 use super::clients::commands::declare_commands;
@@ -20,12 +21,16 @@ use super::context::RunContext;
 use super::recovery::Recovery;
 use super::triggers::CallTriggers;
 use crate::Time;
+use crate::config::group::Group;
 use crate::server::ended_run::EndedRun;
-use crate::server::failure::failed;
+use crate::server::failure::{failed, failed_with_log};
 use crate::server::plan::Plan;
 use crate::server::violations::Phase;
 use crate::world::begin_test;
 use crate::world::copies::{self, Experiment};
+
+/// The time between two attempts of the setup.
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 impl Cluster {
     /// Makes the run of a seed. What programs wrote remains in its folder, and is [judged](crate::server::judge) separately.
@@ -91,9 +96,10 @@ impl Cluster {
 
     fn set_up(&mut self, stop: &dyn Fn() -> bool) {
         declare_commands(&self.run, &mut self.nodes);
+        self.start_first_nodes(stop);
         self.nodes.start(&mut self.run, stop);
         if self.run.failure.is_none() && !stop() {
-            run_setup_command(&mut self.run);
+            run_setup_command(&mut self.run, stop);
             self.clients.create_table(&mut self.run, stop);
             self.faults
                 .set_up(&mut self.run, &mut self.nodes, &mut self.clients, stop);
@@ -105,6 +111,45 @@ impl Cluster {
         self.nodes.poll_assertions(&mut self.run);
     }
 
+    /// Starts the nodes that others join, and waits until one of them accepts a write.
+    fn start_first_nodes(&mut self, stop: &dyn Fn() -> bool) {
+        let settings = Arc::clone(&self.run.plan.settings);
+        let groups = settings.groups.iter().filter(|it| it.waits_for_first);
+        let Some(first) = groups.clone().flat_map(Group::ids).next() else {
+            return;
+        };
+        self.nodes.held = groups.flat_map(|it| it.ids().skip(1)).collect();
+        self.nodes.wait_until_healthy(&mut self.run, stop);
+
+        let (began, timeout) = (Instant::now(), settings.health_timeout());
+        let write = Call::new("write", spare_key(&Value::Nil), 0);
+        while self.run.failure.is_none() && !stop() {
+            let events = self.call_unrecorded(vec![write.clone()], stop);
+            if events.iter().any(|it| it.kind == Kind::Ok) {
+                break;
+            }
+            if began.elapsed() >= timeout {
+                let errors = events
+                    .iter()
+                    .filter(|it| self.run.error_details.of(it).is_some());
+                let error = errors
+                    .filter_map(|it| it.error.as_name())
+                    .next()
+                    .unwrap_or("no reply");
+                let why = format!(
+                    "{first} accepted no write within {} s ({error}); check [operation.write], or remove `wait_for_first` if it needs the others for a quorum",
+                    timeout.as_secs_f64()
+                );
+                self.run.abort(failed_with_log(
+                    [why],
+                    &self.run.log_path(&first.to_string()),
+                ));
+            }
+            std::thread::sleep(RETRY_PAUSE);
+        }
+        self.nodes.held = NodeSet::EMPTY;
+    }
+
     /// Takes the error of a setup that has failed. A failed assertion or a crash is left, because that is a finding of the run.
     pub(crate) fn take_setup_error(&mut self) -> Option<Verdict> {
         self.run.failure.take_if(|_| self.run.violations.is_empty())
@@ -114,6 +159,7 @@ impl Cluster {
     fn begin(&mut self) {
         self.nodes.read_setup_events();
         self.run.has_begun = true;
+        self.run.setup_messages = self.run.network.traffic().between_nodes;
         if self.run.plan.time == Time::Virtual {
             self.run.supervisor_result(begin_test());
             self.triggers = self
@@ -170,17 +216,34 @@ impl Cluster {
     }
 }
 
-fn run_setup_command(run: &mut RunContext) {
+fn run_setup_command(run: &mut RunContext, stop: &dyn Fn() -> bool) {
     let settings = Arc::clone(&run.plan.settings);
     let Some(setup) = &settings.tables.setup else {
         return;
     };
     let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
     let start = run.program(None, setup.command.get_ref(), &BTreeMap::new(), "setup");
-    if let Err(why) = start.and_then(|start| start.run(timeout)) {
+    let deadline = Instant::now() + timeout;
+    let ended = start.and_then(|start| {
+        let mut ended = start.run(timeout);
+        while setup.retry
+            && ended.is_err()
+            && Instant::now() + 2 * RETRY_PAUSE < deadline
+            && !stop()
+        {
+            std::thread::sleep(RETRY_PAUSE);
+            ended = start.run(deadline.saturating_duration_since(Instant::now()));
+        }
+        ended
+    });
+
+    if let Err(why) = ended {
         let mut sentences = vec![format!("[setup] failed: {why}")];
         let mut words = setup.command.get_ref().iter();
         sentences.extend(words.find_map(|word| settings.path_hint(word.get_ref())));
+        if sentences.len() == 1 && !setup.retry && run.plan.nodes > 1 {
+            sentences.push("If it needs a leader, add `retry = true` to [setup].".to_owned());
+        }
         run.failure = Some(run.script_failed(sentences, &run.log_path("setup")));
     }
 }

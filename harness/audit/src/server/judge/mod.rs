@@ -2,6 +2,7 @@
 //!
 //! A run in virtual time is judged outside its world, where a search has all the time and processors that it needs.
 
+mod assumptions;
 mod cleanup;
 mod counts;
 mod crash_dumps;
@@ -21,7 +22,7 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level};
+use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
@@ -52,6 +53,10 @@ use crate::{Time, embedded, events, timeline};
 
 const INSTALLATION_HINT: &str = "This run tested the installation: a power failure undid unsynced changes from the first \
     start. To leave that out, run `sync` in [setup].";
+
+const ISOLATION_HINT: &str = "The nodes exchanged no message during this run. If they should form a cluster, that is the \
+    likely cause: check their peers' addresses and [setup], and see their logs. Nodes that join the first may need \
+    `wait_for_first = true`.";
 
 /// Judges the run of a seed, and cleans up its folder.
 pub(super) fn judge(
@@ -96,7 +101,7 @@ pub(super) fn judge(
     evidence.omissions.extend(output.omissions);
     evidence
         .omissions
-        .extend(Failures::of(plan, &history).omissions());
+        .extend(Failures::of(plan, &run, &history).omissions(stop));
     judge.add_counts(&history, &verdict, &mut evidence);
     judge.count_jobs(&lines, &mut evidence);
     database::add_evidence(&judge.programs(), &run, &history, &mut evidence, stop);
@@ -309,8 +314,9 @@ impl Judge<'_> {
         }
 
         if self.plan.has_clients() {
-            let (success, warnings) =
-                succeeded(history, || Failures::of(self.plan, history).example());
+            let (success, warnings) = succeeded(history, &run.error_details, || {
+                Failures::of(self.plan, run, history).example()
+            });
             if success.answer() == Answer::Valid {
                 remarks.extend(warnings);
                 parts.extend((!run.stalls.affect_clients()).then(|| self.check_recovery(history)));
@@ -397,6 +403,10 @@ impl Judge<'_> {
             ));
         }
 
+        if self.run.were_isolated && !matches!(first, Violation::Crash(_)) {
+            verdict.sentences.push(ISOLATION_HINT.to_owned());
+        }
+
         if self.run.evidence.effect(Effect::InstallationsDamaged) > Some(0) {
             verdict.sentences.push(INSTALLATION_HINT.to_owned());
         }
@@ -438,6 +448,16 @@ impl Judge<'_> {
             // The user's own model or checkers judge the history.
             None => Judged::of_cluster(monitor),
         };
+        if judged.violated == violated_by(model)
+            && let Some(part) = judged
+                .parts
+                .iter_mut()
+                .find(|it| it.answer() == Answer::Invalid)
+        {
+            part.sentences.extend(assumptions::decisive_setting(
+                self.plan, self.run, history, stop,
+            ));
+        }
         database::check(self.plan, self.run, history, &mut judged, stop);
         self.run_plugins(history, &mut judged, stop);
 

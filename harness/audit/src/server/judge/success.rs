@@ -11,7 +11,7 @@ use tribunal_histories::{EventRecord, History, Kind};
 
 pub(super) use self::examples::Failures;
 use crate::output::shown;
-use crate::server::client::NO_TABLE;
+use crate::server::client::error::{Cause, Details};
 
 /// The property that some operation succeeds.
 const SUCCESS: &str = "success";
@@ -31,6 +31,7 @@ fn reason(event: &EventRecord) -> String {
 /// Judges whether any operation succeeded. Also returns warnings if few did, or if none did for a long time.
 pub(crate) fn succeeded(
     history: &History,
+    details: &Details,
     example: impl FnOnce() -> Option<String>,
 ) -> (Verdict, Vec<String>) {
     let (mut all, mut ok) = (0, 0);
@@ -45,11 +46,7 @@ pub(crate) fn succeeded(
             continue;
         };
         // No request was sent.
-        if event
-            .error
-            .as_name()
-            .is_some_and(|it| it.starts_with(NO_TABLE))
-        {
+        if details.cause(&event) == Cause::NoTable {
             lacking = Some(reason(&event));
             continue;
         }
@@ -132,7 +129,7 @@ mod tests {
                 event
             })
         });
-        let (verdict, _) = succeeded(&history_of(events.collect()), || None);
+        let (verdict, _) = succeeded(&history_of(events.collect()), &Details::default(), || None);
         let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
         format!("{answer}: {sentences}")
     }

@@ -43,6 +43,26 @@ pub(super) fn of_runs(totals: &Totals, finish: Finish, requested: Option<u64>) -
     Some(Row::new(Obligation::Runs { requested }, Need::Required, totals.runs).unless(ended))
 }
 
+/// Returns whether no further run can lead to a pass: a required operation has never succeeded, not even without faults.
+pub(crate) fn is_hopeless(subjects: &[&dyn Subject], totals: &Totals) -> bool {
+    if totals.answer() == Answer::Invalid {
+        return false;
+    }
+
+    totals.evidence.omissions.iter().any(|omission| match omission {
+        Omission::NoFreshCopy => totals.operations.ok == 0 && totals.operations.total() > 0,
+        Omission::OperationBroken { operation, needs_no_fault: true, .. } => {
+            let described = Vec::from_iter(subjects.iter().map(|it| it.describe()));
+            let rows = of_sweep(subjects, &described, totals);
+            rows.iter().any(|row| {
+                let is_about_it = matches!(&row.obligation, Obligation::Operation { any_of, .. } if any_of.contains(operation));
+                is_about_it && row.need == Need::Required && !row.is_met()
+            })
+        }
+        _ => false,
+    })
+}
+
 /// Returns the rows of a sweep over these subjects, most important first.
 pub(super) fn of_sweep(
     subjects: &[&dyn Subject],

@@ -243,10 +243,12 @@ table! {
             "at the end of a run, no client got an answer to `{operation}`{}: a final operation may fail only if it is declared `refusable` and another one succeeds", in_parentheses(error.as_deref());
         OperationNotRecovered { operation: String, node: Option<String>, error: String, #[serde(default)] has_never_worked: bool } => EveryRun, Some(Nodes),
             "`{operation}` {}", not_recovered(node.as_deref(), error, *has_never_worked);
-        OperationBroken { operation: String, example: String } => EveryRun, None,
+        OperationBroken { operation: String, example: String, #[serde(default)] needs_no_fault: bool } => EveryRun, None,
             "in a run, no `{operation}` succeeded: {example}";
         RefusalNotListed { error: String, entry: String } => EveryRun, None,
             "updates that got '{error}' have an unknown outcome: if they never take effect, add `definite = [{entry}]` to [client]";
+        ErrorTookEffect { error: String } => EveryRun, None,
+            "updates that got '{error}' have an unknown outcome, and some took effect";
         AbsenceNotListed { operation: String, error: String, entry: String } => EveryRun, None,
             "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to [operation.{operation}]";
         OperationRefused { operation: String, error: String } => EveryRun, None,

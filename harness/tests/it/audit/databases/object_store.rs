@@ -171,7 +171,10 @@ fn answer(
         _ if exists && behaviour != Behaviour::IgnoresIfNoneMatch => {
             error(412, "PreconditionFailed")
         }
-        _ => store(objects, key, body, behaviour),
+        _ => match store(objects, key, body, behaviour) {
+            (200, _) if is_multipart => (200, "<CompleteMultipartUploadResult/>".to_owned()),
+            reply => reply,
+        },
     }
 }
 

@@ -2,9 +2,9 @@
 //!
 //! For example, 3 in 9,000 bytes is `3 9000 0;3 9000 0;…3 9000 576;…`: the value, the size, and the offset of the block.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use crate::server::client::results::DAMAGED_OBJECT;
+use crate::server::client::results::Defect;
 
 /// The number of equal entries in a block.
 const BLOCK_ENTRIES: usize = 64;
@@ -31,12 +31,11 @@ pub(super) fn parse(body: &str) -> Json {
         Some((number, bytes)) if bytes == body.len() && body == padded(number, bytes) => {
             number.into()
         }
-        Some((number, bytes)) => format!(
-            "{DAMAGED_OBJECT} of {} bytes, which was written as {number} in {bytes} bytes",
+        Some((number, bytes)) => json!(Defect::DamagedObject(format!(
+            "of {} bytes, which was written as {number} in {bytes} bytes",
             body.len()
-        )
-        .into(),
-        None if body.is_empty() => format!("{DAMAGED_OBJECT} without any bytes").into(),
+        ))),
+        None if body.is_empty() => json!(Defect::DamagedObject("without any bytes".to_owned())),
         None => serde_json::from_str(body).unwrap_or_else(|_| body.into()),
     }
 }
@@ -44,13 +43,24 @@ pub(super) fn parse(body: &str) -> Json {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::server::client::http;
 
     #[test]
     fn only_an_intact_body_has_its_value() {
         let body = padded(3, 9_000);
         assert_eq!(parse(&body), 3);
-        assert!(parse("").as_str().unwrap().starts_with(DAMAGED_OBJECT));
-        assert!(parse(&body[..4_096]).is_string());
-        assert!(parse(&body[..4_500].repeat(2)).is_string());
+        for damaged in ["", &body[..4_096], &body[..4_500].repeat(2)] {
+            assert!(Defect::find(&parse(damaged)).is_some());
+        }
+    }
+
+    #[test]
+    fn a_body_that_ends_with_a_space_survives_http() {
+        let body = padded(20_000, 70_000);
+        assert!(body.ends_with(' '));
+
+        let reply = format!("HTTP/1.1 200 OK\r\nContent-Length: 70000\r\n\r\n{body}");
+        let (response, _) = http::receive(&mut reply.as_bytes(), "GET").unwrap();
+        assert_eq!(parse(&response.text), 20_000);
     }
 }

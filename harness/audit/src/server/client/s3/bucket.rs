@@ -29,7 +29,8 @@ pub(super) struct Bucket {
 
 /// A request that did not succeed.
 pub(super) enum S3Error {
-    Connection(Error),
+    /// There is no reply, or the client rejects it.
+    Client(Error),
     Reply {
         status: u16,
         code: String,
@@ -76,7 +77,7 @@ impl Bucket {
         headers.push(("host".to_owned(), target.host.clone()));
         let signed = self.sign(method, &target, &mut headers, body);
         signed.map_err(|why| {
-            S3Error::Connection(Error::Definite(format!("cannot sign the request: {why}")))
+            S3Error::Client(Error::definite(format!("cannot sign the request: {why}")))
         })?;
 
         let request = http::Request::plain(method, &headers, body).encode(&target);
@@ -99,7 +100,7 @@ impl Bucket {
             }
             Err(error) => {
                 self.url.addresses.rotate_left(1);
-                Err(S3Error::Connection(error))
+                Err(S3Error::Client(error))
             }
         }
     }
@@ -170,7 +171,7 @@ impl Bucket {
                     .map(str::to_owned),
             );
 
-            let is_whole = page.ends_with("Result>");
+            let is_whole = page.trim_end().ends_with("Result>");
             match (
                 &*elements(&page, "IsTruncated").concat(),
                 elements(&page, "NextContinuationToken").first(),
@@ -180,7 +181,7 @@ impl Bucket {
                     start = format!("&continuation-token={}", http::escaped(token))
                 }
                 _ => {
-                    return Err(S3Error::Connection(Error::Definite(
+                    return Err(S3Error::Client(Error::definite(
                         "the reply is not a complete listing of S3".to_owned(),
                     )));
                 }
@@ -195,6 +196,7 @@ const FIRST_PAGE_KEYS: usize = 25;
 /// Returns whether a body reports an error. S3 may send one after the status 200, and its SDKs take that for 500.
 fn is_error_document(body: &str) -> bool {
     let root = body
+        .trim_start()
         .strip_prefix("<?xml")
         .and_then(|it| it.split_once("?>"))
         .map_or(body, |it| it.1);
@@ -221,7 +223,7 @@ pub(super) fn elements(xml: &str, name: &str) -> Vec<String> {
 impl S3Error {
     /// Returns an error after which the operation has had no effect.
     pub(super) fn refused(why: impl Into<String>) -> Self {
-        Self::Connection(Error::Definite(why.into()))
+        Self::Client(Error::definite(why.into()))
     }
 
     pub(super) fn has_code(&self, wanted: &str) -> bool {
@@ -230,7 +232,7 @@ impl S3Error {
 
     pub(super) fn describe(&self) -> String {
         match self {
-            Self::Connection(Error::Definite(why) | Error::Indeterminate(why)) => why.clone(),
+            Self::Client(error) => error.text.clone(),
             Self::Reply { status, code, .. } if code.is_empty() => format!("HTTP {status}"),
             Self::Reply {
                 status,
@@ -245,14 +247,36 @@ impl S3Error {
     pub(super) fn is_definite(&self) -> bool {
         matches!(
             self,
-            Self::Connection(Error::Definite(_))
-                | Self::Reply {
-                    status: 403 | 412 | 501,
-                    ..
-                }
+            Self::Client(Error {
+                is_definite: true,
+                ..
+            }) | Self::Reply {
+                status: 403 | 412 | 501,
+                ..
+            }
         ) || ["NoSuchKey", "NoSuchBucket", "ConditionalRequestConflict"]
             .iter()
             .any(|it| self.has_code(it))
+    }
+
+    pub(super) fn into_error(self) -> Error {
+        let mut error = Error::indeterminate(self.describe());
+        error.is_definite = self.is_definite();
+        match self {
+            Self::Client(error) => return error,
+            Self::Reply {
+                status,
+                code,
+                message,
+            } => {
+                error.detail.status = Some(status);
+                if !code.is_empty() {
+                    error.detail.code = Some(format!("HTTP {status}, {code}"));
+                    error.detail.message = message.trim_end_matches('.').to_owned();
+                }
+            }
+        }
+        error
     }
 
     /// Describes an error of the setup with its remedy.
@@ -263,7 +287,7 @@ impl S3Error {
             self.describe()
         );
         let remedy = match self {
-            Self::Connection(_) => {
+            Self::Client(_) => {
                 return SetupError::Transient(format!(
                     "{why}; check the URL, and that the server is running"
                 ));

@@ -5,6 +5,7 @@ use md5::{Digest, Md5};
 use quick_xml::escape::escape;
 
 use super::bucket::{Bucket, S3Error, elements};
+use crate::server::client::error::{Cause, Error};
 use crate::server::client::http::escaped;
 
 /// The smallest size of every part but the last.
@@ -13,16 +14,15 @@ pub(super) const PART_BYTES: usize = 5 << 20;
 /// The most keys in one request of `DeleteObjects`.
 const DELETE_KEYS_MAX: usize = 1_000;
 
-/// The error for a store that takes the start of a multipart upload for another request.
-const NO_UPLOAD_ID: &str = "the reply has no UploadId";
-
 impl Bucket {
     /// Begins a multipart upload, and returns its path.
     fn start_upload(&mut self, key: &str) -> Result<String, S3Error> {
         let started = self.send("POST", &format!("/{key}?uploads="), None, "")?;
-        let id = elements(&started.text, "UploadId")
-            .pop()
-            .ok_or(S3Error::refused(NO_UPLOAD_ID))?;
+        let id = elements(&started.text, "UploadId").pop().ok_or_else(|| {
+            S3Error::Client(
+                Error::definite("the reply has no UploadId").caused_by(Cause::MissingPart),
+            )
+        })?;
         Ok(format!("/{key}?uploadId={}", escaped(&id)))
     }
 
@@ -37,7 +37,8 @@ impl Bucket {
         let error = started.map(|upload| self.abort_upload(&upload)).err();
         error.filter(|error| match error {
             S3Error::Reply { status, .. } => [404, 405, 501].contains(status),
-            S3Error::Connection(_) => error.describe() == NO_UPLOAD_ID,
+            // The store has taken the start of an upload for another request.
+            S3Error::Client(error) => error.detail.cause == Cause::MissingPart,
         })
     }
 
@@ -48,7 +49,12 @@ impl Bucket {
         condition: Option<(&str, &str)>,
         body: &str,
     ) -> Result<(), S3Error> {
-        let without_effect = |error: S3Error| S3Error::refused(error.describe());
+        let without_effect = |error: S3Error| {
+            S3Error::Client(Error {
+                is_definite: true,
+                ..error.into_error()
+            })
+        };
         let upload = self.start_upload(key).map_err(without_effect)?;
 
         let mut parts = String::new();
@@ -66,7 +72,14 @@ impl Bucket {
         if completed.as_ref().is_err_and(S3Error::is_definite) {
             self.abort_upload(&upload);
         }
-        completed.map(drop)
+
+        // The status comes before the work is done, so only the result acknowledges it.
+        if !completed?.text.contains("CompleteMultipartUploadResult") {
+            return Err(S3Error::Client(Error::indeterminate(
+                "the reply has no CompleteMultipartUploadResult",
+            )));
+        }
+        Ok(())
     }
 
     /// Aborts the unfinished uploads below a prefix, whose parts would otherwise stay.

@@ -21,15 +21,18 @@ use serde_json::Value as Json;
 use self::body::{padded, parse};
 use self::bucket::{Bucket, S3Error};
 use self::bulk::PART_BYTES;
-use super::database::{LISTED_AFTER_DELETE, REFUSED_BUT_ABSENT, Unsupported, VALUE_DIFFERS};
-use super::database_client::{Database, Target};
-use super::error::{Error, SetupError};
+use super::database::Unsupported;
+use super::database_client::{Database, Target, value_differs};
+use super::error::{Cause, Error, SetupError};
 use super::http::Response;
 use crate::config::s3_requests::{Requests, Upload};
 use crate::config::tables::client::lists;
 
 /// The object with which the setup checks permissions.
 const TRIAL_OBJECT: &str = "trial";
+
+const REFUSED_BUT_ABSENT: &str =
+    "a write with If-None-Match was told that its object exists, but a read then found none";
 
 /// Time for the last requests of killed clients to finish, before the objects are removed.
 const LAST_REQUESTS: Duration = Duration::from_millis(300);
@@ -184,9 +187,12 @@ impl<'a> S3Client<'a> {
             let later = self.bucket(is_replica).list(&prefix, None)?;
             if let Some(name) = later.iter().find(|it| deleted.contains(it)) {
                 self.has_reported_deleted = true;
-                return Err(S3Error::refused(format!(
-                    "{LISTED_AFTER_DELETE}: set/{name}"
-                )));
+                let why = format!(
+                    "an object is still listed after its delete was acknowledged: set/{name}"
+                );
+                return Err(S3Error::Client(
+                    Error::definite(why).caused_by(Cause::ListedAfterDelete),
+                ));
             }
         }
 
@@ -240,7 +246,7 @@ impl<'a> S3Client<'a> {
                         &error.describe(),
                     );
                     if has_observed && !is_doubted {
-                        S3Error::refused(VALUE_DIFFERS)
+                        S3Error::Client(value_differs())
                     } else {
                         error
                     }
@@ -253,7 +259,7 @@ impl<'a> S3Client<'a> {
             .map_err(|it| S3Error::refused(it.describe()))?;
         let mut current = current
             .filter(|it| parse(&it.text) == *old)
-            .ok_or(S3Error::refused(VALUE_DIFFERS))?;
+            .ok_or(S3Error::Client(value_differs()))?;
         let etag = current
             .headers
             .remove("etag")
@@ -269,7 +275,7 @@ impl<'a> S3Client<'a> {
             && let Ok(Some(later)) = self.get(name, false)
             && later.headers.get("etag") == Some(&etag)
         {
-            return Err(S3Error::refused(VALUE_DIFFERS));
+            return Err(S3Error::Client(value_differs()));
         }
         result
     }
@@ -307,7 +313,9 @@ impl<'a> S3Client<'a> {
                 if self.target.tables.is_running_database =>
             {
                 match self.get(&name(id), false) {
-                    Ok(None) => Err(S3Error::refused(REFUSED_BUT_ABSENT)),
+                    Ok(None) => Err(S3Error::Client(
+                        Error::definite(REFUSED_BUT_ABSENT).caused_by(Cause::RefusedButAbsent),
+                    )),
                     Ok(Some(object)) if parse(&object.text) == owner => Ok(id.into()),
                     _ => Err(refusal),
                 }
@@ -335,15 +343,8 @@ impl<'a> S3Client<'a> {
 impl Database for S3Client<'_> {
     fn perform(&mut self, call: &Json) -> Result<Json, Error> {
         self.request(call).map_err(|error| {
-            let why = error.describe();
-            let client = self.target.tables.client.get_ref();
-            let is_listed = matches!(error, S3Error::Reply { .. }) && lists(&client.definite, &why);
-
-            if (error.is_definite() || is_listed) && !lists(&client.indeterminate, &why) {
-                Error::Definite(why)
-            } else {
-                Error::Indeterminate(why)
-            }
+            let is_reply = matches!(error, S3Error::Reply { .. });
+            self.target.classify(error.into_error(), is_reply)
         })
     }
 

@@ -14,8 +14,10 @@ use sqlx::{
 use tokio::runtime::{Builder, Runtime};
 
 use super::errors::SqlError;
+use super::relay::Relay;
 use super::warnings;
 use crate::config::database::url::{Protocol, Url, decode};
+use crate::server::client::connections::connect;
 use crate::server::client::postgres_settings::SYSTEM_ROOTS;
 
 /// The rows of a result, with each value as text.
@@ -58,6 +60,7 @@ enum Driver {
 
 pub(super) struct Connection {
     driver: Driver,
+    relay: Option<Relay>,
     pub(super) address: String,
     pub(super) timeout: Option<Duration>,
 }
@@ -72,6 +75,7 @@ impl Connection {
         url: &Url,
         address: &str,
         timeout: Option<Duration>,
+        watches_tags: bool,
     ) -> Result<Self, SqlError> {
         let Url {
             user,
@@ -86,6 +90,7 @@ impl Connection {
             .parameters()
             .any(|it| ["sslrootcert", "ssl-ca"].contains(&it.0));
 
+        let mut relay = None;
         let driver = if url.protocol == Protocol::Postgres {
             // The driver looks into ~/.pgpass while it parses the URL, so the user must be in it.
             let user = if user.is_empty() {
@@ -114,8 +119,10 @@ impl Connection {
 
             // Connection poolers refuse startup parameters that they do not know.
             let options = options.extra_float_digits(None).disable_statement_logging();
-            let timeout = connect_timeout(url).or(timeout);
-            Driver::Postgres(block_on(timeout, options.connect())?)
+            let connection;
+            (connection, relay) =
+                connect_postgres(options, connect_timeout(url).or(timeout), watches_tags)?;
+            Driver::Postgres(connection)
         } else {
             let mut options: MySqlConnectOptions =
                 format!("mysql://{address}/{database}?{query}").parse()?;
@@ -138,14 +145,13 @@ impl Connection {
             let options = options
                 .pipes_as_concat(false)
                 .no_engine_substitution(false)
-                .timezone(None);
-            Driver::MySql(block_on(
-                timeout,
-                options.disable_statement_logging().connect(),
-            )?)
+                .timezone(None)
+                .disable_statement_logging();
+            Driver::MySql(block_on(timeout, options.connect())?)
         };
         Ok(Self {
             driver,
+            relay,
             address: address.to_owned(),
             timeout,
         })
@@ -164,7 +170,12 @@ impl Connection {
     /// Executes a statement that commits. PostgreSQL only warns if it stops waiting for a synchronous standby, although a
     /// failover may then lose the commit. So that warning counts as no answer.
     pub(super) fn commit(&mut self, sql: &str) -> Result<u64, SqlError> {
+        let take_rollback = |it: &Self| it.relay.as_ref().is_some_and(Relay::take_rollback);
+        take_rollback(self);
         let (result, received) = warnings::during(|| self.execute(sql));
+        if result.is_ok() && take_rollback(self) {
+            return Err(SqlError::Refused("COMMIT was answered with ROLLBACK"));
+        }
         if result.is_ok()
             && received
                 .iter()
@@ -215,6 +226,22 @@ impl Connection {
             Driver::MySql(it) => block_on(self.timeout, it.close()),
         };
     }
+}
+
+fn connect_postgres(
+    options: PgConnectOptions,
+    timeout: Option<Duration>,
+    watches_tags: bool,
+) -> Result<(PgConnection, Option<Relay>), SqlError> {
+    let (host, port) = (options.get_host(), options.get_port());
+    if !watches_tags || options.get_socket().is_some() || host.starts_with('/') {
+        return Ok((block_on(timeout, options.connect())?, None));
+    }
+
+    let started = connect(&format!("{host}:{port}"), timeout).and_then(|it| Relay::start(it, port));
+    let (relay, folder) = started.map_err(sqlx::Error::Io)?;
+    let connection = block_on(timeout, options.socket(folder.path()).connect())?;
+    Ok((connection, Some(relay)))
 }
 
 /// Checks that the files in a URL exist. The driver's error would not name them.

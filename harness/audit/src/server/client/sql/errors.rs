@@ -6,7 +6,7 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use crate::config::database::url::Protocol;
 use crate::output::shown;
-use crate::server::client::error::SetupError;
+use crate::server::client::error::{Error, SetupError};
 use crate::server::client::tls::tls_error;
 
 /// The errors that mean that the server has rolled a transaction back.
@@ -64,6 +64,16 @@ pub(super) enum SqlError {
 impl SqlError {
     fn is_in(&self, codes: &[&str]) -> bool {
         matches!(self, Self::Server { code, .. } if codes.contains(&code.as_str()))
+    }
+
+    /// Returns it as a definite failure, whose text begins with `context`.
+    pub(super) fn with_context(&self, context: &str) -> Error {
+        let mut error = Error::definite(format!("{context}{self}"));
+        if let Self::Server { code, message, .. } = self {
+            error.detail.code = Some(code.clone());
+            error.detail.message = format!("{context}{message}");
+        }
+        error
     }
 
     pub(super) fn is_rollback(&self) -> bool {

@@ -13,6 +13,7 @@ mod dialect;
 mod driver;
 mod errors;
 mod operations;
+mod relay;
 mod reproduce;
 mod servers;
 mod setup;
@@ -30,10 +31,9 @@ pub(super) use self::reproduce::reproduce;
 use self::servers::Role;
 use self::setup::Setup;
 use self::transaction::{Progress, Reads, Transaction};
-use super::database::{Task, VALUE_DIFFERS, append_warnings};
-use super::database_client::{Database, Target};
-use super::error::{Error, SetupError};
-use crate::config::tables::client::lists;
+use super::database::{Task, append_warnings};
+use super::database_client::{Database, Target, value_differs};
+use super::error::{Cause, Error, SetupError};
 use crate::statement_log::StatementLog;
 
 /// The time for the last commits to reach all primaries, before the reads that must show them.
@@ -88,16 +88,14 @@ impl<'a> SqlClient<'a> {
     }
 
     fn classify(&self, error: &SqlError, progress: Progress) -> Error {
-        let why = error.to_string();
-        let client = self.dialect.target.tables.client.get_ref();
-        let is_listed = matches!(error, SqlError::Server { .. }) && lists(&client.definite, &why);
-
-        match progress {
-            _ if lists(&client.indeterminate, &why) => Error::Indeterminate(why),
-            Progress::Uncommitted => Error::Definite(why),
-            Progress::Committing if error.prevents_commit() || is_listed => Error::Definite(why),
-            Progress::Committing | Progress::Committed => Error::Indeterminate(why),
-        }
+        let is_committing = progress == Progress::Committing;
+        let classified = Error {
+            is_definite: progress == Progress::Uncommitted
+                || is_committing && error.prevents_commit(),
+            ..error.with_context("")
+        };
+        let answers_commit = is_committing && matches!(error, SqlError::Server { .. });
+        self.dialect.target.classify(classified, answers_commit)
     }
 
     fn reads(&mut self, call: &Json, role: Role) -> Reads {
@@ -134,9 +132,11 @@ impl Database for SqlClient<'_> {
         } else {
             "server"
         };
-        let mut connection = self
-            .connection(role)
-            .map_err(|error| Error::Definite(format!("cannot connect to the {server}: {error}")))?;
+        let mut connection = self.connection(role).map_err(|error| {
+            error
+                .with_context(&format!("cannot connect to the {server}: "))
+                .caused_by(Cause::ConnectionRefused)
+        })?;
 
         let reads = self.reads(call, role);
         let has_choice = target.replica.is_some() || target.url.addresses.len() > 1;
@@ -183,7 +183,7 @@ impl Database for SqlClient<'_> {
 
         // A compare-and-set commits even if it finds another value, because only then must that value be current.
         match result.map_err(|error| self.classify(&error, progress))? {
-            Json::Bool(false) => Err(Error::Definite(VALUE_DIFFERS.to_owned())),
+            Json::Bool(false) => Err(value_differs()),
             Json::Bool(true) => Ok(Json::Null),
             value => Ok(value),
         }

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::driver::Rows;
 use super::errors::SqlError;
 use super::transaction::{Reads, Transaction};
-use crate::server::client::results::DUPLICATE_ROWS;
+use crate::server::client::results::Defect;
 use crate::statement_log::Mark;
 
 /// Each variation is used by about one in so many steps.
@@ -298,7 +298,7 @@ fn parse(text: &str) -> Json {
 /// Returns the only value, or null. Several rows for one key give a result of the wrong shape, which the audit reports.
 fn single(mut values: Vec<Json>) -> Json {
     if values.len() > 1 {
-        format!("{DUPLICATE_ROWS}{}", json!(values)).into()
+        json!(Defect::DuplicateRows(values))
     } else {
         values.pop().unwrap_or_default()
     }

@@ -31,7 +31,12 @@ pub(super) fn open(
     address: &str,
     timeout: Option<Duration>,
 ) -> Result<Connection, SqlError> {
-    let mut connection = Connection::open(url, address, timeout)?;
+    let mut connection = Connection::open(
+        url,
+        address,
+        timeout,
+        dialect.target.tables.is_running_database,
+    )?;
     if !holds(dialect, &mut connection, "health")? {
         connection.close();
         return Err(SqlError::Refused("sql.health does not hold"));

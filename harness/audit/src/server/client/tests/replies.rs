@@ -1,7 +1,12 @@
 //! Tests the meaning of replies without an error status, and the advice about them.
 
+use tribunal_checkers::{Answer, CheckRequest, check_history};
+use tribunal_engine::judge::history_of;
+use tribunal_histories::random::Random;
+use tribunal_histories::{EventRecord, Kind, Process};
+
 use super::*;
-use crate::server::client::advice::QuotedReply;
+use crate::server::client::error::Detail;
 
 /// Each line has an operation, a key of its table, a reply, and the beginning of the outcome.
 const COMMON: &str = r#"
@@ -18,7 +23,20 @@ write | | {"success":false} | info
 write | | ERR busy | info
 write | | {"Err":"OK"} | ok
 write | ok_if = "reply" | NOT_LEADER 2 | info
-write | ok_if = "reply.ok" | {"ok":false,"error":"later"} | fail
+write | ok_if = "reply.ok" | {"ok":false} | fail
+write | ok_if = "reply.ok" | {"ok":false,"error":"later"} | info
+write | ok_if = "reply.ok" | {"ok":false,"why":"Leader stepped down"} | info
+write | ok_if = "reply.ok" | {"ok":false,"data":{"text":"quorum lost"}} | info
+write | ok_if = "reply.ok" | {"ok":false,"errno":7} | info
+write | ok_if = "reply.ok" | {"ok":false,"gave_up":true} | info
+write | ok_if = "reply.ok" | {"ok":false,"more":{"text":"late"}} | info
+write | ok_if = "reply.ok" | {"ok":false,"error":"n2 is not the leader, try n3"} | fail
+write | ok_if = "reply.ok" | {"ok":false,"error":"not leader anymore"} | info
+write | ok_if = "reply.ok", definite = ["later"] | {"ok":false,"error":"later"} | fail
+write | | {"error":"stored on one node only"} | info
+cas | ok_if = "reply.ok" | {"ok":false,"value":"3","node":"n1","key":"register"} | fail
+cas | ok_if = "reply.ok" | {"ok":false,"error":"the value differs"} | fail
+cas | ok_if = "reply.ok" | {"ok":false,"error":"term mismatch"} | info
 write | ok_if = "reply.ok" | {"ok":false,"error":"timeout"} | info
 write | ok_if = "reply.ok", indeterminate = ["later"] | {"ok":false,"error":"later"} | info
 write | ok_if = "reply == YES" | YES | ok
@@ -122,25 +140,101 @@ fn a_refusal_keeps_its_hints() {
 
 #[test]
 fn the_constant_part_of_a_refusal_is_suggested() {
-    for (error, entry) in [
+    for (status, message, entry) in [
+        (503, "not leader, try n2", Some("\"not leader\"")),
         (
-            r#"HTTP 503: {"error":"not leader, try n2"} (x-leader: 2)"#,
-            Some("\"not leader\""),
-        ),
-        (
-            "error reply: ERR NOT_LEADER 127.0.0.1:7",
+            200,
+            "ERR NOT_LEADER 127.0.0.1:7",
             Some("\"ERR NOT_LEADER\""),
         ),
-        ("HTTP 421:", Some("421")),
-        ("HTTP 503: timed out", None),
-        ("no answer in time", None),
+        (421, "", Some("421")),
+        (503, "timed out", None),
     ] {
+        let detail = Detail {
+            status: Some(status),
+            message: message.to_owned(),
+            ..Detail::default()
+        };
+        assert_eq!(detail.definite().as_deref(), entry, "{message}");
+    }
+}
+
+#[test]
+fn a_status_of_success_can_be_listed() {
+    let file = file("http", "write", "indeterminate = [202]");
+    for (status, expected) in [(201, "ok"), (202, "info")] {
+        let (_, outcome) = exchange(&file, WRITE, format!("HTTP/1.1 {status} -\r\n\r\n{{}}"));
+        assert!(outcome.starts_with(expected), "{outcome}");
+    }
+}
+
+/// Returns the answer for a register that performs some of its failed writes, and explains each with random words.
+fn answer_with_random_errors(seed: u64, has_stale_read: bool) -> Answer {
+    const WRITES: i64 = 12;
+
+    let mut random = Random::new(seed);
+    let file = file("http", "write", "ok_if = 'reply.done'");
+    let (mut events, mut value) = (Vec::new(), 0);
+    let mut record = |kind, function, value: i64| {
+        let process = Process::Client(events.len() as u32);
+        events.extend(
+            [Kind::Invoke, kind]
+                .map(|it| EventRecord::new(process, it, function, Value::Nil, value.into())),
+        );
+    };
+
+    for number in 1..=WRITES {
+        let is_done = number <= 2 || random.index(2) == 0;
+        if is_done || random.index(2) == 0 {
+            value = number;
+        }
+
+        let status = if is_done {
+            200
+        } else {
+            [200, 409, 500][random.index(3)]
+        };
+        let mut word = || {
+            String::from_iter(
+                (0..3 + random.index(6)).map(|_| char::from(b'a' + random.index(26) as u8)),
+            )
+        };
+        let body = json!({"done": is_done, word(): format!("{} {}", word(), word())});
+        let (_, outcome) = exchange(&file, WRITE, format!("HTTP/1.1 {status} -\r\n\r\n{body}"));
+        record(
+            Kind::from_name(outcome.split(' ').next().unwrap()).unwrap(),
+            "write",
+            number,
+        );
+        record(
+            Kind::Ok,
+            "read",
+            if has_stale_read && number == WRITES {
+                1
+            } else {
+                value
+            },
+        );
+    }
+
+    let verdict = check_history(&history_of(events), &CheckRequest::new("register"), &|| {
+        false
+    });
+    verdict.unwrap().answer()
+}
+
+#[test]
+fn the_texts_of_errors_decide_no_verdict() {
+    for seed in 0..20 {
         assert_eq!(
-            QuotedReply::of(error)
-                .and_then(|it| it.definite())
-                .as_deref(),
-            entry,
-            "{error}"
+            answer_with_random_errors(seed, false),
+            Answer::Valid,
+            "seed {seed}"
+        );
+        assert_eq!(
+            answer_with_random_errors(seed, true),
+            Answer::Invalid,
+            "seed {seed}"
         );
     }
 }

@@ -124,6 +124,11 @@ impl Clients {
             Ok((kind, value)) => {
                 self.threads[thread].has_answered = true;
                 self.silent_exits = None;
+                if kind != Kind::Ok
+                    && let Some((Value::Text(text), detail)) = codec::error_detail(&line)
+                {
+                    run.error_details.insert(&text, detail);
+                }
                 if kind == Kind::Info {
                     self.replace_client(run, thread, &line);
                 }

@@ -25,6 +25,7 @@ use crate::config::network_kind::NetworkKind;
 use crate::ending::{SCRIPTS, STARTUP_SCRIPTS, attributed_to, invalid};
 use crate::platform::network::{Network, NetworkSetup};
 use crate::platform::process::owner::Processes;
+use crate::server::client::error::Details;
 use crate::server::controls::{Control, Trial};
 use crate::server::crash::Crash;
 use crate::server::failure::{failed, failed_with_log};
@@ -57,6 +58,9 @@ pub(crate) struct RunContext {
     pub(super) is_over: Arc<AtomicBool>,
 
     pub(super) log: RunLog,
+    pub(super) error_details: Details,
+    /// The number of messages between nodes before the workload.
+    pub(super) setup_messages: u64,
     pub(super) recovery: Record,
     pub(super) waiting: Waiting,
     pub(super) violations: Violations,
@@ -183,6 +187,8 @@ impl RunContext {
             violations: Violations::default(),
             evidence: Evidence::default(),
             idle_faults: BTreeMap::new(),
+            error_details: Details::default(),
+            setup_messages: 0,
             failure: None,
         })
     }
@@ -201,6 +207,15 @@ impl RunContext {
             .chain(settings.group_of(node).fixed_port)
             .flat_map(|port| names.iter().map(move |name| (name.clone(), port)))
             .collect()
+    }
+
+    /// Returns whether no node has sent a message to another since the workload began. Proxies cannot tell: they see only TCP.
+    pub(super) fn are_nodes_isolated(&self) -> bool {
+        let sees_all =
+            self.plan.time == Time::Virtual || self.plan.network == NetworkKind::Namespaces;
+        sees_all
+            && self.plan.settings.served.len() > 1
+            && self.network.traffic().between_nodes == self.setup_messages
     }
 
     pub(super) fn log_path(&self, name: &str) -> PathBuf {

@@ -66,6 +66,8 @@ pub(crate) struct Nodes {
     leader: Option<LeaderWatch>,
     /// The only node that accepts updates, if clients have found one.
     pub(super) accepting: Option<NodeId>,
+    /// The nodes that may not start yet.
+    pub(super) held: NodeSet,
     /// The programs of user-defined faults.
     scripts: OwnFaults,
 
@@ -126,6 +128,7 @@ impl Nodes {
             bootstrap_state: BootstrapState::Idle,
             leader: None,
             accepting: None,
+            held: NodeSet::EMPTY,
             scripts: OwnFaults::default(),
             disks: Disks::default(),
             damage: Damage::default(),

@@ -21,6 +21,7 @@ impl Nodes {
     pub(crate) fn restart(&mut self, run: &mut RunContext, node: NodeId) {
         if run.membership.stopped.contains(node)
             || self.damage.given_up.contains(node)
+            || self.held.contains(node)
             || self.awaits_bootstrap(node)
         {
             return;

@@ -68,7 +68,7 @@ impl Nodes {
         let (group, name) = (settings.group_of(node.id), settings.label(node.id));
         match node.health.get() {
             _ if run.membership.outside().contains(node.id) => Ok(true),
-            _ if self.damage.given_up.contains(node.id) => Ok(true),
+            _ if self.damage.given_up.or(self.held).contains(node.id) => Ok(true),
             _ if group.is_job && node.is_up() && node.began.elapsed() >= JOB_TIMEOUT => {
                 let why = format!(
                     "{name} did not complete within {} s, and others depend on that",

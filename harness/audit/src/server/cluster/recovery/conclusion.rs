@@ -116,7 +116,12 @@ impl Recovery<'_> {
             ));
         }
 
-        mistake_in_reads(plan.client_setup(), run.log.events(), hang.detail.as_ref()?)
+        mistake_in_reads(
+            plan.client_setup(),
+            run.log.events(),
+            &run.error_details,
+            hang.detail.as_ref()?,
+        )
     }
 }
 

@@ -1,5 +1,6 @@
 //! Counts the errors of a database by kind, and finds those that report a defect.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
@@ -9,6 +10,7 @@ use tribunal_histories::{History, Kind, Process, SortedMap};
 
 use super::promises::violation;
 use crate::config::tables::client::lists;
+use crate::server::client::error::{Cause, Detail};
 use crate::server::ended_run::EndedRun;
 use crate::server::plan::Plan;
 
@@ -35,45 +37,55 @@ const INTERNAL: [&str; 2] = ["XX000", "1815"];
 /// Limit on the kinds in one run. Further errors are counted by their codes alone.
 const KINDS_MAX: usize = 12;
 
-/// Returns the position and the text of each error.
-fn errors(history: &History) -> impl Iterator<Item = (usize, String)> {
+/// Returns the position, the text and the detail of each error.
+fn errors<'a>(
+    history: &'a History,
+    run: &'a EndedRun,
+) -> impl Iterator<Item = (usize, String, Option<&'a Detail>)> {
     let events = history.events().iter().enumerate();
     let failures = events.filter(|(_, it)| {
         matches!(it.kind, Kind::Fail | Kind::Info) && it.process() != Process::Nemesis
     });
     failures.filter_map(|(position, _)| {
+        let event = history.record(position);
         Some((
             position,
-            history.record(position).error.as_name()?.to_owned(),
+            event.error.as_name()?.to_owned(),
+            run.error_details.of(&event),
         ))
     })
 }
 
-/// Splits `deadlock detected (40P01)` into its message and its code.
-fn split_code(error: &str) -> Option<(&str, &str)> {
-    error.strip_suffix(')')?.rsplit_once(" (")
-}
-
 /// Counts the errors in a history, and the warnings that have not ended an operation.
-pub(super) fn by_kind(history: &History, warnings: Vec<String>) -> SortedMap<String, u64> {
+pub(super) fn by_kind(
+    history: &History,
+    run: &EndedRun,
+    warnings: Vec<String>,
+) -> SortedMap<String, u64> {
     static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#""[^"]*"|\B'[^']*'|\w*\d[\w.:-]*"#).expect("the expression is valid")
     });
 
-    let mut exact: SortedMap<String, u64> = SortedMap::new();
-    for error in errors(history).map(|it| it.1).chain(warnings) {
-        *exact.entry(error).or_default() += 1;
+    let mut exact = BTreeMap::new();
+    let warnings = warnings.into_iter().map(|it| (0, it, None));
+    for (_, error, detail) in errors(history, run).chain(warnings) {
+        exact.entry(error).or_insert((detail, 0)).1 += 1;
     }
 
     let mut kinds = SortedMap::new();
-    for (error, count) in &exact {
-        let (message, code) =
-            error.split_at(split_code(error).map_or(error.len(), |it| it.0.len()));
-        let mut kind = if error.starts_with("HTTP ") {
-            error.clone()
-        } else {
-            format!("{}{code}", VARIABLE.replace_all(message, "…"))
+    for (error, (detail, count)) in &exact {
+        let (message, code) = match detail {
+            Some(Detail {
+                code: Some(code),
+                message,
+                ..
+            }) => (VARIABLE.replace_all(message, "…"), format!(" ({code})")),
+            Some(Detail {
+                status: Some(_), ..
+            }) => (error.into(), String::new()),
+            _ => (VARIABLE.replace_all(error, "…"), String::new()),
         };
+        let mut kind = format!("{message}{code}");
         if kinds.len() >= KINDS_MAX && !kinds.contains_key(&kind) {
             kind = format!("other errors{code}");
         }
@@ -98,13 +110,14 @@ pub(super) fn defect(plan: &Plan, run: &EndedRun, history: &History) -> Option<V
         || !tables.faults.own.is_empty()
         || damage.iter().any(|it| run.evidence.effect(*it) > Some(0));
 
-    errors(history).find_map(|(position, error)| {
-        let (client, code) = (tables.client.get_ref(), split_code(&error)?.1);
+    errors(history, run).find_map(|(position, error, detail)| {
+        let (client, cause, code) = (tables.client.get_ref(), detail?.cause, detail?.code.as_deref()?);
         let follows_fault = first_fault.is_some_and(|it| it < position);
         let what = match code {
             _ if lists(&client.definite, &error) || lists(&client.indeterminate, &error) => return None,
             _ if CORRUPTION.contains(&code) && !(follows_fault && may_be_damaged) => "corrupt data",
-            _ if INTERNAL.contains(&code) && !follows_fault => "an internal error",
+            // A pooler may use that code for each of its limits.
+            _ if INTERNAL.contains(&code) && !follows_fault && cause != Cause::ConnectionRefused => "an internal error",
             _ => return None,
         };
 

@@ -43,6 +43,7 @@ pub(super) fn check(
     let promises = Promises {
         plan,
         history,
+        details: &run.error_details,
         healed_after: run.healed_after,
     };
     // A loss or a stale read that the model has found would only be reported twice.
@@ -115,15 +116,21 @@ pub(super) fn add_evidence(
     }
 
     let healed_after = run.healed_after;
-    count_operations(plan, history, healed_after, &mut evidence.counts);
-    evidence.client_errors = errors::by_kind(history, read_warnings(&programs.folder));
+    count_operations(plan, run, history, &mut evidence.counts);
+    evidence.client_errors = errors::by_kind(history, run, read_warnings(&programs.folder));
     if has_unique_index(plan.workload.name, programs.seed) {
         evidence.counts.add(Obligation::UniqueIndex, 1);
     }
 
     let unsupported = Unsupported::read(&programs.folder);
     if plan.database_protocol() == Some(Protocol::S3) {
-        requests::count(plan, history, unsupported.is_empty(), &mut evidence.counts);
+        requests::count(
+            plan,
+            history,
+            &run.error_details,
+            unsupported.is_empty(),
+            &mut evidence.counts,
+        );
     }
     for Unsupported { description, .. } in unsupported {
         evidence.omit(Omission::RequestsUnsupported { description });
@@ -131,6 +138,7 @@ pub(super) fn add_evidence(
     if let Ok(count @ 1..) = (Promises {
         plan,
         history,
+        details: &run.error_details,
         healed_after,
     })
     .lost_commit()
@@ -156,16 +164,12 @@ pub(super) fn add_evidence(
     });
 }
 
-fn count_operations(
-    plan: &Plan,
-    history: &History,
-    healed_after: Option<usize>,
-    counts: &mut Counts,
-) {
-    let declarations = plan.declarations();
+fn count_operations(plan: &Plan, run: &EndedRun, history: &History, counts: &mut Counts) {
+    let (declarations, healed_after) = (plan.declarations(), run.healed_after);
     let promises = Promises {
         plan,
         history,
+        details: &run.error_details,
         healed_after,
     };
     let mut last_return = None;

@@ -16,7 +16,7 @@ use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
 use crate::config::database::url::Protocol;
 use crate::config::s3_requests::has_strong_listings;
-use crate::server::client::database::{LISTED_AFTER_DELETE, REFUSED_BUT_ABSENT, VALUE_DIFFERS};
+use crate::server::client::error::{Cause, Details};
 use crate::server::client::results::RESULTS;
 use crate::server::judge::programs::request;
 use crate::server::plan::Plan;
@@ -68,6 +68,7 @@ struct FinalReads {
 pub(super) struct Promises<'a> {
     pub(super) plan: &'a Plan,
     pub(super) history: &'a History,
+    pub(super) details: &'a Details,
     /// The number of events before the final operations.
     pub(super) healed_after: Option<usize>,
 }
@@ -225,20 +226,23 @@ impl Promises<'_> {
         })
     }
 
-    /// Returns the invocation and the error of the first operation whose error begins with a text.
-    fn first_failure(&self, start: &str) -> Option<(usize, String)> {
+    /// Returns the invocation and the error of the first operation that has failed for a cause.
+    fn first_failure(&self, cause: Cause) -> Option<(usize, String)> {
         let operations = self.history.operations();
         let mut failures = operations.filter(|it| it.outcome == Outcome::Fail);
         failures.find_map(|failure| {
-            let error = self.history.record(failure.returned?).error;
-            let error = error.as_name().filter(|it| it.starts_with(start))?;
+            let end = self.history.record(failure.returned?);
+            let error = end
+                .error
+                .as_name()
+                .filter(|_| self.details.cause(&end) == cause)?;
             Some((failure.invoked, error.to_owned()))
         })
     }
 
     /// Finds a listing of S3 that has an object which was deleted before the listing began.
     pub(super) fn listed_after_delete(&self) -> Option<Verdict> {
-        let (listing, error) = self.first_failure(LISTED_AFTER_DELETE)?;
+        let (listing, error) = self.first_failure(Cause::ListedAfterDelete)?;
         let sentences = vec![
             format!("stale listing: {error}"),
             LISTINGS_ADVICE.to_owned(),
@@ -248,7 +252,7 @@ impl Promises<'_> {
 
     /// Finds a write with `If-None-Match` that was refused although its object did not exist.
     pub(super) fn refused_creation(&self) -> Option<Verdict> {
-        let (write, error) = self.first_failure(REFUSED_BUT_ABSENT)?;
+        let (write, error) = self.first_failure(Cause::RefusedButAbsent)?;
         let sentences = vec![format!("wrong refusal: {error}")];
         Some(violation(CONDITIONS, vec![write], sentences))
     }
@@ -267,7 +271,7 @@ impl Promises<'_> {
             // A failed read has no effect, and observes nothing.
             if let Some(end) = failure
                 .returned
-                .filter(|it| events[*it].error.as_name() != Some(VALUE_DIFFERS))
+                .filter(|it| self.details.cause(&events[*it]) != Cause::ValueDiffers)
             {
                 events[failure.invoked].function = "read".into();
                 events[end].function = "read".into();

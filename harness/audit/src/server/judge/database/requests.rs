@@ -5,13 +5,19 @@ use tribunal_engine::judge::obligation::{Counts, Obligation};
 use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
 use crate::config::s3_requests::{Request, Requests, Upload};
-use crate::server::client::database::VALUE_DIFFERS;
+use crate::server::client::error::{Cause, Details};
 use crate::server::plan::Plan;
 
 /// With fewer errors in a run, a kind of request may have failed by chance.
 const ERRORS_MIN: u64 = 3;
 
-pub(super) fn count(plan: &Plan, history: &History, has_multipart: bool, counts: &mut Counts) {
+pub(super) fn count(
+    plan: &Plan,
+    history: &History,
+    details: &Details,
+    has_multipart: bool,
+    counts: &mut Counts,
+) {
     let used = plan.s3_requests().supported(has_multipart);
     let (mut succeeded, mut failed) = (Vec::new(), Vec::new());
     for operation in history.operations() {
@@ -26,7 +32,7 @@ pub(super) fn count(plan: &Plan, history: &History, has_multipart: bool, counts:
         );
         if operation.outcome == Outcome::Ok {
             succeeded.extend(kinds);
-        } else if !is_mismatch(history, &operation) {
+        } else if !is_mismatch(history, details, &operation) {
             failed.extend(kinds);
         }
     }
@@ -48,13 +54,14 @@ pub(super) fn count(plan: &Plan, history: &History, has_multipart: bool, counts:
 }
 
 /// Returns whether a write was told that its condition does not hold. Other checks decide whether that was right.
-fn is_mismatch(history: &History, operation: &Operation) -> bool {
-    operation.returned.is_some_and(|end| {
-        let error = history.record(end).error;
-        error
-            .as_name()
-            .is_some_and(|it| it == VALUE_DIFFERS || it.contains("HTTP 412"))
-    })
+fn is_mismatch(history: &History, details: &Details, operation: &Operation) -> bool {
+    const PRECONDITION_FAILED: u16 = 412;
+
+    let detail = operation
+        .returned
+        .and_then(|end| details.of(&history.record(end)));
+    detail
+        .is_some_and(|it| it.cause == Cause::ValueDiffers || it.status == Some(PRECONDITION_FAILED))
 }
 
 /// Returns the kinds of request on which the outcome of an operation may depend.

@@ -2,13 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_checkers::Answer;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_histories::{EventRecord, History, Kind, Outcome, Process};
 
 use super::reason;
 use crate::config::network_kind::NetworkKind;
-use crate::server::client::advice::{self, QuotedReply};
+use crate::server::client::advice;
+use crate::server::client::error::Detail;
+use crate::server::ended_run::EndedRun;
+use crate::server::judge::ISOLATION_HINT;
+use crate::server::judge::assumptions::answer_if;
 use crate::server::plan::Plan;
 use crate::{Time, embedded};
 
@@ -20,6 +25,7 @@ struct Attempt {
     call: EventRecord,
     kind: Kind,
     error: String,
+    detail: Detail,
     is_before_faults: bool,
 }
 
@@ -32,14 +38,13 @@ impl Attempt {
     fn explain(&self, plan: &Plan) -> String {
         let exchange = advice::exchange(plan.client_setup(), &self.call, &self.error);
         let remedy = if plan.uses_operation_tables() {
-            &advice::remedy(&plan.settings, self.function(), &self.error)
+            &advice::remedy(&plan.settings, self.function(), &self.detail)
         } else {
             "check the client program"
         };
 
         let has_proxies = plan.time != Time::Virtual && plan.network == NetworkKind::Loopback;
-        let is_leaderless = QuotedReply::of(&self.error).is_some_and(|it| it.mentions_leader);
-        let udp = if has_proxies && is_leaderless {
+        let udp = if has_proxies && self.detail.mentions_leader {
             ". In real time, only TCP passes between nodes on loopback: for UDP, add --network namespaces"
         } else {
             ""
@@ -51,13 +56,15 @@ impl Attempt {
 /// The operations of a run that did not succeed, apart from those that the subject lacks.
 pub(crate) struct Failures<'a> {
     plan: &'a Plan,
+    run: &'a EndedRun,
+    history: &'a History,
     attempts: Vec<Attempt>,
     /// The names of the operations that have succeeded.
     working: Vec<&'a str>,
 }
 
 impl<'a> Failures<'a> {
-    pub(crate) fn of(plan: &'a Plan, history: &'a History) -> Self {
+    pub(crate) fn of(plan: &'a Plan, run: &'a EndedRun, history: &'a History) -> Self {
         let first_fault = history
             .events()
             .iter()
@@ -80,12 +87,15 @@ impl<'a> Failures<'a> {
                     call,
                     kind: end.kind,
                     error: reason(&end),
+                    detail: run.error_details.of(&end).cloned().unwrap_or_default(),
                     is_before_faults,
                 });
             }
         }
         Self {
             plan,
+            run,
+            history,
             attempts,
             working,
         }
@@ -93,20 +103,22 @@ impl<'a> Failures<'a> {
 
     /// Explains a typical failure, if nothing has succeeded.
     pub(crate) fn example(&self) -> Option<String> {
-        Some(
-            self.typical(|_| self.working.is_empty())?
-                .explain(self.plan),
-        )
+        let attempt = self.typical(|_| self.working.is_empty())?;
+        let mut example = attempt.explain(self.plan);
+        if self.run.were_isolated && attempt.detail.mentions_leader {
+            example += &format!("\n{ISOLATION_HINT}");
+        }
+        Some(example)
     }
 
     /// Reports a kind of operation that never succeeded, and replies that the subject file should classify.
-    pub(crate) fn omissions(&self) -> Vec<Omission> {
+    pub(crate) fn omissions(&self, stop: &dyn Fn() -> bool) -> Vec<Omission> {
         if self.working.is_empty() {
             return Vec::new();
         }
         let mut omissions = Vec::from_iter(self.broken_operation());
         if self.plan.uses_operation_tables() {
-            omissions.extend(self.unlisted_refusal());
+            omissions.extend(self.unlisted_refusal(stop));
             omissions.extend(self.unlisted_absence());
         }
         omissions
@@ -124,41 +136,51 @@ impl<'a> Failures<'a> {
         let example = self
             .typical(|it| it.function() == operation)?
             .explain(self.plan);
-        Some(Omission::OperationBroken { operation, example })
+        let needs_no_fault = !self.run.working.contains(&operation);
+        Some(Omission::OperationBroken {
+            operation,
+            example,
+            needs_no_fault,
+        })
     }
 
-    fn unlisted_refusal(&self) -> Option<Omission> {
-        let tables = &self.plan.settings.tables;
+    /// Suggests listing a frequent error as definite, unless the history shows that such updates take effect.
+    fn unlisted_refusal(&self, stop: &dyn Fn() -> bool) -> Option<Omission> {
         let (entry, attempt) = self.recurring(|it| {
-            let reply = QuotedReply::of(&it.error).filter(|_| it.kind == Kind::Info)?;
-            let own = &tables.operation.get(it.function())?.indeterminate;
-            let is_listed = own
-                .iter()
-                .chain(&tables.client.get_ref().indeterminate)
-                .any(|entry| {
-                    it.error.contains(
-                        &entry
-                            .as_name()
-                            .map_or_else(|| format!("HTTP {entry}"), str::to_owned),
-                    )
-                });
+            let is_unlisted =
+                it.kind == Kind::Info && it.detail.is_reply() && it.detail.setting.is_none();
             // Under faults, a server has good reasons not to know an outcome.
-            reply.definite().filter(|_| {
-                it.is_before_faults && !is_listed && self.working.contains(&it.function())
+            it.detail.definite().filter(|_| {
+                is_unlisted && it.is_before_faults && self.working.contains(&it.function())
             })
         })?;
-        Some(Omission::RefusalNotListed {
-            error: attempt.error.clone(),
-            entry,
-        })
+
+        let error = attempt.error.clone();
+        let answer = |is_listed: bool| {
+            let would_match = |it: &Detail| is_listed && it.definite().as_ref() == Some(&entry);
+            answer_if(
+                self.plan,
+                self.run,
+                self.history,
+                Kind::Fail,
+                would_match,
+                stop,
+            )
+        };
+        if answer(true) != Some(Answer::Invalid) {
+            return Some(Omission::RefusalNotListed { error, entry });
+        }
+        (answer(false) == Some(Answer::Valid)).then_some(Omission::ErrorTookEffect { error })
     }
 
     fn unlisted_absence(&self) -> Option<Omission> {
         self.attempts.iter().find_map(|it| {
             let is_read = self.plan.declarations().of(it.function()).never_updates();
             let table = self.plan.settings.tables.operation.get(it.function())?;
-            let entry = (is_read && table.absent.is_empty())
-                .then(|| QuotedReply::of(&it.error)?.absent())??;
+            let entry = it
+                .detail
+                .absent()
+                .filter(|_| is_read && table.absent.is_empty())?;
             Some(Omission::AbsenceNotListed {
                 operation: it.function().to_owned(),
                 error: it.error.clone(),
@@ -167,13 +189,13 @@ impl<'a> Failures<'a> {
         })
     }
 
-    /// Returns an attempt with the most frequent error. A follower's refusal says less than the leader's reply.
+    /// Returns an attempt with the most frequent error. A follower's refusal or an empty error says less than the leader's reply.
     fn typical(&self, is_wanted: impl Fn(&Attempt) -> bool) -> Option<&Attempt> {
         let groups = self.grouped(|it| is_wanted(it).then(|| it.error.clone()));
-        let rank = |error: &str| QuotedReply::of(error).map(|it| !it.mentions_leader);
+        let rank = |it: &Detail| (it.is_reply(), !it.mentions_leader, !it.message.is_empty());
         let (_, attempts) = groups
             .into_iter()
-            .max_by_key(|it| (rank(&it.0), it.1.len()))?;
+            .max_by_key(|it| (rank(&it.1[0].detail), it.1.len()))?;
         Some(attempts[0])
     }
 
