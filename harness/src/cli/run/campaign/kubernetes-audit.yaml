@@ -1,5 +1,7 @@
 # An indexed job with one completion per shard. The volume claim `tribunal` must be ReadWriteMany, and hold the folder in
 # which the plan was made, with the subject and the plan's directory. The image must contain `tribunal` and your server.
+# With `hostUsers: false`, the volume must support ID-mapped mounts, which NFS does not. For NFS, remove that line and
+# `procMount`, and add `privileged: true`.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -18,6 +20,8 @@ spec:
           image: tribunal:{version}
           command: [sh, -c, 'exec tribunal campaign run-shard "$0" "$JOB_COMPLETION_INDEX"', {directory}]
           workingDir: /project
+          resources:
+            requests: {cpu: "1", memory: 2Gi}
           # Virtual time needs namespaces. docs/installation.md has a narrower seccomp profile.
           securityContext:
             procMount: Unmasked
