@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tribunal_audit::server::Settings;
 use tribunal_engine::util::command::program;
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
@@ -181,6 +182,12 @@ impl ShardPlan {
 
         for cell in &mut cells {
             cell.pin_defaults(planner)?;
+            // The subject file may exist only where the shards run.
+            if let Some((AuditPlan::File(args), _)) = cell.audit()?
+                && args.file.is_file()
+            {
+                Settings::read(&args.file, &args.set)?;
+            }
         }
 
         // Dividing a search has a cost, so whole searches are dealt out if there are enough.
