@@ -399,8 +399,7 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_checkers::Answer;
-    use tribunal_engine::conclude::decide;
+    use tribunal_engine::conclude::Findings;
 
     use super::*;
     use crate::examples::stale_read;
@@ -409,7 +408,7 @@ mod tests {
     fn text_is_wrapped_and_links_are_not() {
         let mut report = Report::new(
             "",
-            decide(Answer::Valid, Vec::new(), &[]).status,
+            Findings::of_checks(1).decide(&[]).status,
             "one two three four five six seven eight nine",
         );
         report.add_fact("covered", "17,176 operations (14,954 ok), no faults");

@@ -6,7 +6,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Judgement;
-use tribunal_engine::conclude::{Decision, Doubt, decide};
+use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::judge::evidence::{Evidence, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation};
 use tribunal_engine::judge::{Operations, Outcomes, RunStats, history_of};
@@ -33,11 +33,9 @@ impl JudgedRun {
     /// Decides the verdict of this run alone. The user may accept more than the audit did.
     pub fn decide(&self, also_accepted: &[Topic]) -> Decision {
         let accepted = [&self.accepted, also_accepted].concat();
-        decide(
-            self.run.outcomes.verdict.answer(),
-            self.doubts.clone(),
-            &accepted,
-        )
+        Findings::of_verdict(&self.run.outcomes.verdict)
+            .doubting(self.doubts.clone())
+            .decide(&accepted)
     }
 
     /// Drops the doubts about missing operations and faults, which a shrunk run leaves out on purpose.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::Answer;
+use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::SortedSet;
 
 use crate::conclude::verdict::Status;
@@ -84,7 +84,7 @@ impl Doubt {
     }
 }
 
-/// Proof that [`decide`] has passed a test. No report can say VALID without one.
+/// Proof that [`Findings::decide`] has passed a test. No report can say VALID without one.
 ///
 /// ```compile_fail
 /// let forged = tribunal_engine::conclude::Pass(());
@@ -110,8 +110,64 @@ impl Decision {
     }
 }
 
+/// What a command has found. It supplies the evidence, its obligations and its doubts, but no rule.
+///
+/// ```
+/// use tribunal_engine::conclude::Findings;
+///
+/// assert_eq!(Findings::of_checks(200).decide(&[]).status.word(), "VALID");
+/// assert_eq!(Findings::of_checks(0).decide(&[]).status.word(), "UNKNOWN");
+/// ```
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Findings {
+    found: Answer,
+    doubts: Vec<Doubt>,
+}
+
+impl Findings {
+    /// Begins with the verdict of a checker, which has its own evidence.
+    pub fn of_verdict(verdict: &Verdict) -> Self {
+        Self::of_parts([verdict.answer()])
+    }
+
+    /// Begins with the answers of parts that were decided by themselves, such as files. The worst one counts.
+    pub fn of_parts(answers: impl IntoIterator<Item = Answer>) -> Self {
+        Self {
+            found: answers.into_iter().max().unwrap_or(Answer::Unknown),
+            doubts: Vec::new(),
+        }
+    }
+
+    /// Begins with the number of states, events or cases that were checked without a violation.
+    pub fn of_checks(count: usize) -> Self {
+        Self::of_parts((count > 0).then_some(Answer::Valid))
+    }
+
+    /// Begins with a violation.
+    pub fn of_violation() -> Self {
+        Self::of_parts([Answer::Invalid])
+    }
+
+    /// Adds obligations with their counts.
+    pub fn requiring(self, rows: &[Row]) -> Self {
+        self.doubting(Doubt::among(rows))
+    }
+
+    /// Adds what was assumed, left out or cut short.
+    pub fn doubting(mut self, doubts: impl IntoIterator<Item = Doubt>) -> Self {
+        self.doubts.extend(doubts);
+        self
+    }
+
+    /// Decides the verdict. The user accepts doubts about these topics.
+    pub fn decide(self, accepted: &[Topic]) -> Decision {
+        decide(self.found, self.doubts, accepted)
+    }
+}
+
 /// Decides a verdict from what the checkers have `found`, and from the doubts about the test.
-pub fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision {
+pub(super) fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision {
     let is_tolerated = |doubt: &Doubt| {
         doubt.is_minor() || doubt.topic().is_some_and(|topic| accepted.contains(&topic))
     };

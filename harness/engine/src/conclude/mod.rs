@@ -13,7 +13,8 @@ use std::time::Duration;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::SortedSet;
 
-pub use doubt::{Decision, Doubt, Pass, decide};
+use doubt::decide;
+pub use doubt::{Decision, Doubt, Findings, Pass};
 
 use crate::investigate::regression::Standing;
 use crate::judge::evidence::Evidence;

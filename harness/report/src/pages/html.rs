@@ -2,7 +2,8 @@
 
 use maud::{Markup, display, html};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
-use tribunal_engine::conclude::decide;
+use tribunal_engine::conclude::Findings;
+use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::run::events::Story;
 use tribunal_histories::{History, Trace};
 
@@ -161,10 +162,10 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
         "no violation in these steps".clone_into(&mut explanation.summary.headline.what);
         explanation.reasons.clear();
     }
-    let mut answer = verdict.answer();
-    if answer == Answer::Invalid && is_doubtful(trace) {
-        answer = Answer::Unknown;
-    }
+    let status = match Findings::of_verdict(verdict).decide(&[]).status {
+        Status::Invalid if is_doubtful(trace) => Status::Unknown,
+        status => status,
+    };
     let steps = tribunal_engine::util::quantity::counted(trace.end.steps as u64, "step");
     explanation.links.extend(
         trace
@@ -180,7 +181,7 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
     };
     page(
         &trace.header.protocol,
-        decide(answer, Vec::new(), &[]).status,
+        status,
         explanation.headline(),
         &context,
         &failure(&explanation),

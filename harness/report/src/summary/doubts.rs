@@ -59,8 +59,7 @@ fn with_runs(text: &str, runs: &SortedSet<Run>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_checkers::Answer;
-    use tribunal_engine::conclude::decide;
+    use tribunal_engine::conclude::Findings;
     use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
 
     use super::*;
@@ -69,7 +68,9 @@ mod tests {
     #[test]
     fn a_report_shows_only_what_limits_its_verdict() {
         let labels = |omission| {
-            let decision = decide(Answer::Valid, vec![Doubt::Omitted(omission)], &[]);
+            let decision = Findings::of_checks(1)
+                .doubting([Doubt::Omitted(omission)])
+                .decide(&[]);
             let mut evidence = Evidence::default();
             evidence.effects.insert(Effect::DisksWiped, 1);
             let mut report = Report::of_decision("", &decision, "");

@@ -5,7 +5,7 @@ use std::fmt;
 use tribunal_checkers::explore::Progress;
 use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::conclude::verdict::Status;
-use tribunal_engine::conclude::{Decision, Doubt, decide};
+use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Cut, SearchDetails};
 use tribunal_histories::Trace;
@@ -72,7 +72,9 @@ impl Visited {
         match end {
             None => {}
             Some(DeepEnd::Stopped(why)) => {
-                self.decision = decide(Answer::Valid, vec![Doubt::Incomplete(why)], &[]);
+                self.decision = Findings::of_checks(self.progress.distinct)
+                    .doubting([Doubt::Incomplete(why)])
+                    .decide(&[]);
             }
             Some(DeepEnd::InNeighbourhood(explored)) => {
                 require_no_violation(protocol, &explored, &self.facts)?
@@ -175,7 +177,9 @@ pub(super) fn outcome(
         facts,
         claim,
         witnesses,
-        decision: decide(Answer::Valid, doubts, accepted),
+        decision: Findings::of_checks(progress.distinct)
+            .doubting(doubts)
+            .decide(accepted),
     };
     visited.require_valid()
 }

@@ -1,8 +1,7 @@
 //! `tribunal bugs`: searches for the planted bugs, and reports the mutation score.
 
 use serde_json::json;
-use tribunal_checkers::Answer;
-use tribunal_engine::conclude::decide;
+use tribunal_engine::conclude::Findings;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_exploration::Reductions;
@@ -99,7 +98,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         })
     };
     let case = |one: &HuntedBug| {
-        let report = Report::new("", status(one.is_found()), rows(one).join("; "));
+        let report = Report::new("", status(std::slice::from_ref(one)), rows(one).join("; "));
         test_case(&args.report, &labelled(one.bug.name, one.bug.id), &report)
     };
     publisher.runs = hunted.len() as u64;
@@ -116,12 +115,13 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
 }
 
 /// Returns the verdict on a hunt, which passes if it has found its bugs.
-fn status(is_found: bool) -> Status {
-    if is_found {
-        decide(Answer::Valid, Vec::new(), &[]).status
+fn status(hunted: &[HuntedBug]) -> Status {
+    let findings = if hunted.iter().all(HuntedBug::is_found) {
+        Findings::of_checks(hunted.len())
     } else {
-        Status::Invalid
-    }
+        Findings::of_violation()
+    };
+    findings.decide(&[]).status
 }
 
 type Planted = (&'static Protocol, &'static Bug);
@@ -216,7 +216,7 @@ fn report<'a>(hunted: &[HuntedBug], planted: usize) -> Report<'a> {
     }
     let (found, missed): (Vec<_>, Vec<_>) = hunted.iter().partition(|one| one.is_found());
     let all = counted(hunted.len() as u64, "planted bug");
-    let status = status(missed.is_empty());
+    let status = status(hunted);
     let mut report = Report::new("bugs", status, format!("{} of {all} found", found.len()));
     if planted > hunted.len() {
         report.headline += &format!("; {} skipped", planted - hunted.len());

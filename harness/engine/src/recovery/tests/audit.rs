@@ -7,7 +7,7 @@ use tribunal_histories::{History, Kind, NodeId, NodeSet, Value};
 
 use super::SECOND;
 use super::store::{Habits, Mistake, Store, TIMEOUT};
-use crate::conclude::{Doubt, decide};
+use crate::conclude::{Doubt, Findings};
 use crate::judge::evidence::Evidence;
 use crate::judge::{LIVENESS, Outcomes, holds};
 use crate::plan::declarations::{Declarations, Effect, Operation};
@@ -230,7 +230,9 @@ pub(super) fn verdict_of(runs: &[Judged]) -> Answer {
         .iter()
         .cloned()
         .map(Doubt::Omitted);
-    decide(totals.answer(), doubts.collect(), &[])
+    Findings::of_parts([totals.answer()])
+        .doubting(doubts)
+        .decide(&[])
         .status
         .answer()
 }

@@ -17,7 +17,7 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
-use tribunal_engine::conclude::decide;
+use tribunal_engine::conclude::Findings;
 use tribunal_engine::judge::log_diagram;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::quantity::{counted, grouped};
@@ -146,7 +146,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
     }
     pages::page(
         subject.name,
-        decide(verdict.answer(), Vec::new(), &[]).status,
+        Findings::of_verdict(verdict).decide(&[]).status,
         headline,
         &html! { (facts) },
         &body,

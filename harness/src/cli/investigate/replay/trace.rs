@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay};
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::conclude::{Doubt, decide};
+use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::run::coverage::Topic;
@@ -131,7 +131,9 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
             "this counterexample depends on clocks, and may be no bug; test the program with `tribunal audit maelstrom`\n{}",
             replay.explain().headline()
         );
-        let decision = decide(Answer::Unknown, vec![Doubt::Incomplete(why)], &[]);
+        let decision = Findings::of_checks(0)
+            .doubting([Doubt::Incomplete(why)])
+            .decide(&[]);
         return Report::of_decision(name, &decision, "");
     }
 
@@ -144,7 +146,13 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
         doubts.push(Doubt::Incomplete(why.to_owned()));
     }
 
-    let mut report = of_verdict(name, verdict, &decide(verdict.answer(), doubts, accepted));
+    let mut report = of_verdict(
+        name,
+        verdict,
+        &Findings::of_verdict(verdict)
+            .doubting(doubts)
+            .decide(accepted),
+    );
     if report.status.answer() == Answer::Valid && !is_audit(trace) {
         let checked = verdict.parts.iter().map(sentences::headline);
         report.headline = Vec::from_iter(checked).join("; ");

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use tribunal_checkers::{Answer, Counterexample, Judgement, Violation};
-use tribunal_engine::conclude::decide;
+use tribunal_checkers::{Answer, Counterexample, Judgement, Verdict, Violation};
+use tribunal_engine::conclude::Findings;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::util::quantity::{counted, grouped, size};
 use tribunal_histories::{History, Kind, Process, Value};
@@ -57,7 +57,7 @@ fn of_checked<'a>(
         Report::of_failure(name, failure)
     } else {
         let headline = sentences::headline(verdict).to_owned();
-        let mut report = Report::new(name, status_of(verdict.answer()), headline);
+        let mut report = Report::new(name, status_of(verdict), headline);
         report.notes.push(format!("{name} · {operations}"));
         report
     };
@@ -107,7 +107,7 @@ fn of_followed<'a>(name: &str, followed: &Followed) -> Report<'a> {
         Ok(verdict) => {
             about += &format!(", {}", counted(verdict.statistics.operations, "operation"));
             let headline = sentences::headline(verdict).to_owned();
-            let mut report = Report::new(name, status_of(verdict.answer()), headline);
+            let mut report = Report::new(name, status_of(verdict), headline);
             if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
                 report
                     .facts
@@ -295,9 +295,9 @@ fn prefix(checked: &Checked, counterexample: &Counterexample) -> Vec<String> {
     sentences
 }
 
-/// Returns the verdict on recorded histories. No run was made, so only the checker can have doubts.
-fn status_of(answer: Answer) -> Status {
-    decide(answer, Vec::new(), &[]).status
+/// Returns the verdict on a recorded history. No run was made, so only the checker can have doubts.
+fn status_of(verdict: &Verdict) -> Status {
+    Findings::of_verdict(verdict).decide(&[]).status
 }
 
 /// Returns the report on several files, given the exit code of each and the worst of them.
@@ -306,8 +306,8 @@ pub(super) fn of_files<'a>(ended: &[(&Path, Exit)]) -> Report<'a> {
         Exit::Valid | Exit::Invalid | Exit::Unknown => exit.answer().name(),
         _ => "not checked",
     };
-    let verdict = ended.iter().map(|(_, exit)| exit.answer()).max();
-    let mut report = Report::new("", status_of(verdict.unwrap_or(Answer::Unknown)), "");
+    let findings = Findings::of_parts(ended.iter().map(|(_, exit)| exit.answer()));
+    let mut report = Report::new("", findings.decide(&[]).status, "");
 
     let mut counts = Vec::new();
     for exit in [Exit::Invalid, Exit::Usage, Exit::Unknown, Exit::Valid] {

@@ -3,8 +3,7 @@
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
-use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Conclusion, Decision, Doubt, decide};
+use tribunal_engine::conclude::{Conclusion, Decision, Doubt, Findings};
 use tribunal_engine::judge::evidence::{Evidence, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::run::coverage::Topic;
@@ -86,6 +85,6 @@ impl Limits {
             let unmet = Unmet::new(Obligation::Shards { topic }, Cause::NoEvidence);
             doubts.push(Doubt::Unmet(unmet));
         }
-        self.add_decision(decide(Answer::Valid, doubts, &accepted));
+        self.add_decision(Findings::of_checks(1).doubting(doubts).decide(&accepted));
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Decision, Doubt, decide};
+use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::driver::Subtotal;
 use tribunal_engine::investigate::regression::Standing;
 use tribunal_engine::judge::evidence::Omission;
@@ -207,7 +207,9 @@ impl Merged {
                 doubts.extend(args.unused_bounds(claim));
             }
 
-            let decision = decide(Answer::Valid, doubts, &args.accept_untested);
+            let decision = Findings::of_checks(self.shards)
+                .doubting(doubts)
+                .decide(&args.accept_untested);
             self.unknown.extend(decision.doubts.iter().map(reason));
             self.limits.add_decision(decision);
         }
@@ -333,18 +335,18 @@ impl Merged {
     }
 
     fn decision(&self) -> Decision {
-        let found = if !self.failures.is_empty() {
-            Answer::Invalid
+        let findings = if !self.failures.is_empty() {
+            Findings::of_violation()
         } else if self.has_unknown_setting {
-            Answer::Unknown
+            Findings::of_parts([Answer::Unknown])
         } else {
-            Answer::Valid
+            Findings::of_checks(self.shards - self.missing.len())
         };
         let mut doubts = Vec::new();
         if self.is_nondeterministic {
             doubts.push(Doubt::Nondeterministic(self.differing.clone()));
         }
-        if found != Answer::Invalid && !self.missing.is_empty() {
+        if self.failures.is_empty() && !self.missing.is_empty() {
             doubts.push(Doubt::Incomplete(self.headline()));
         }
 
@@ -355,7 +357,7 @@ impl Merged {
         doubts.extend_from_slice(typed);
 
         // What one setting accepts does not excuse another.
-        let mut decision = decide(found, doubts, &[]);
+        let mut decision = findings.doubting(doubts).decide(&[]);
         decision.tolerated.extend_from_slice(&self.limits.tolerated);
         decision
     }

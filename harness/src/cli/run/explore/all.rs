@@ -70,7 +70,11 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         violations.extend(Violation::of_search(&searched.explored)?);
     }
     let all = presets.len();
-    let mut report = reporter.conclude(&violations, doubts(args, &searches, all));
+    let mut report = reporter.conclude(
+        &violations,
+        searches.iter().map(FinishedSearch::states).sum(),
+        doubts(args, &searches, all),
+    );
     if report.status.answer() == Answer::Valid {
         report.headline = format!("no violation found; {all} of {all} searches completed");
     }

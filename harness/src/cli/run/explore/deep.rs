@@ -65,7 +65,7 @@ pub(super) fn report_violation(
         DeepEnd::Stopped(_) => unreachable!("a search that was stopped has no violation"),
     };
 
-    let mut report = reporter.conclude(violation.as_slice(), Vec::new());
+    let mut report = reporter.conclude(violation.as_slice(), 0, Vec::new());
     report.add_fact("found by", text);
     report.statistics.push(coverage.fact());
     let json = json!({

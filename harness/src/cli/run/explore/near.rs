@@ -46,7 +46,7 @@ pub(super) fn run(args: &Args, resolved: &Resolved, argument: &Path) -> anyhow::
     let seconds = watcher.finish().as_secs_f64();
 
     let violations = [Violation::of_trace(&shrunk.trace, Vec::new())?];
-    let mut report = reporter.conclude(&violations, Vec::new());
+    let mut report = reporter.conclude(&violations, 0, Vec::new());
     let from = counted(shrunk.from as u64, "step");
     let removed = grouped(shrunk.shrunk as u64);
     let sizes = format!(

@@ -80,7 +80,7 @@ impl Outcome {
         }
 
         let doubts = [self.doubts(args), witnesses.doubts.clone()].concat();
-        let mut report = reporter.conclude(&violations, doubts);
+        let mut report = reporter.conclude(&violations, self.states(), doubts);
         if let Some(main) = &self.main
             && report.status.answer() == Answer::Valid
         {
@@ -112,6 +112,16 @@ impl Outcome {
         self.broken
             .as_ref()
             .filter(|it| is_whole && it.summary().is_complete)
+    }
+
+    /// Returns the number of states that were checked.
+    fn states(&self) -> usize {
+        let main = self.main.as_ref().map(FinishedSearch::checks);
+        let others = self.totals.as_ref().map(|it| it.distinct() + it.walked);
+        [main, others, self.deep.as_ref().map(|it| it.states)]
+            .into_iter()
+            .flatten()
+            .sum()
     }
 
     fn doubts(&self, args: &Args) -> Vec<Doubt> {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Doubt, decide};
+use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::util::command;
 use tribunal_exploration::Cut;
@@ -98,6 +98,7 @@ impl<'a> Reporter<'a> {
     pub(super) fn conclude<'r>(
         &mut self,
         violations: &'r [Violation<'_>],
+        states: usize,
         mut doubts: Vec<Doubt>,
     ) -> Report<'r> {
         if let Some(last) = violations.last() {
@@ -113,7 +114,9 @@ impl<'a> Reporter<'a> {
         if interrupted() && !doubts.iter().any(|it| matches!(it, Doubt::Incomplete(_))) {
             doubts.push(Doubt::Incomplete("the search was interrupted".to_owned()));
         }
-        let decision = decide(Answer::Valid, doubts, &self.args.accept_untested);
+        let decision = Findings::of_checks(states)
+            .doubting(doubts)
+            .decide(&self.args.accept_untested);
         self.publisher.conclusion = json::limits(&decision);
 
         let mut report = Report::of_exploration(&self.title, &decision);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
-use tribunal_engine::conclude::{Decision, Doubt, decide};
+use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::util::command::quoted;
@@ -141,8 +141,10 @@ impl FinishedSearch {
     /// Decides the verdict of this search by itself.
     pub(super) fn decision(&self, args: &Args) -> Decision {
         match self.violated() {
-            Some(_) => decide(Answer::Invalid, Vec::new(), &[]),
-            None => decide(Answer::Valid, self.doubts(), &args.accept_untested),
+            Some(_) => Findings::of_violation().decide(&[]),
+            None => Findings::of_checks(self.checks())
+                .doubting(self.doubts())
+                .decide(&args.accept_untested),
         }
     }
 
@@ -192,6 +194,11 @@ impl FinishedSearch {
 
     pub(super) fn states(&self) -> usize {
         self.explored.progress.distinct
+    }
+
+    /// Returns its evidence for a pass. One shard of a small search may own no state, but is needed all the same.
+    pub(super) fn checks(&self) -> usize {
+        self.states().max(self.options.shard.is_some().into())
     }
 
     pub(super) fn properties(&self) -> &'static [&'static PropertyInfo] {

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::decide;
+use tribunal_engine::conclude::Findings;
 use tribunal_engine::util::quantity::counted;
 use tribunal_protocols::Bugs;
 use tribunal_report::Report;
@@ -130,16 +130,18 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let within = count(|judged| *judged == Judged::Within);
     let incomplete = count(|judged| *judged == Judged::Incomplete);
     // A row without a reference does not count. If there are only such rows, the verdict is unknown.
-    let verdict = match (outside, incomplete, within) {
-        (1.., _, _) => Answer::Invalid,
-        (0, 0, 1..) => Answer::Valid,
-        _ => Answer::Unknown,
+    let findings = match (outside, incomplete) {
+        (1.., _) => Findings::of_violation(),
+        (0, 1..) => Findings::of_parts([Answer::Unknown]),
+        (0, 0) => Findings::of_checks(within),
     };
+    let status = findings.decide(&[]).status;
+    let verdict = status.answer();
 
     let all = counted(cases.len() as u64, "case");
     let mut report = Report::new(
         "spread",
-        decide(verdict, Vec::new(), &[]).status,
+        status,
         format!("{within} of {all} within tolerance, {outside} outside"),
     );
     report.table.push(HEADING.to_owned());

@@ -13,7 +13,7 @@ use tribunal_checkers::properties::events::{ENTRY_EVENTS, EventChecker};
 use tribunal_checkers::properties::property;
 use tribunal_checkers::{Answer, Judgement, Verdict};
 use tribunal_engine::conclude::verdict::Status;
-use tribunal_engine::conclude::{Doubt, decide, ledger};
+use tribunal_engine::conclude::{Doubt, Findings, ledger};
 use tribunal_engine::judge::obligation::{Cause, Counts, EventSource, Need, Obligation, Row};
 use tribunal_engine::judge::{Judged, log_diagram};
 use tribunal_histories::History;
@@ -85,8 +85,8 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
         report.statistics = events::facts(coverage);
         (report, folder)
     } else {
-        let (doubts, hint) = doubts(&reading, &patterns, args);
-        let decision = decide(Answer::Valid, doubts, &[]);
+        let (findings, hint) = findings(&reading, &patterns, args);
+        let decision = findings.decide(&[]);
         publisher.conclusion = tribunal_report::json::limits(&decision);
         let headline = events::held(coverage).unwrap_or_else(|| "no violation".to_owned());
         let mut report = Report::of_decision(title, &decision, headline);
@@ -231,8 +231,8 @@ fn json_line(files: &[PathBuf], report: &Report<'_>, reading: &Reading) -> Strin
     line.to_string()
 }
 
-/// Returns what stands against a pass, and how to accept it if that is possible.
-fn doubts(reading: &Reading, patterns: &LogPatterns, args: &Args) -> (Vec<Doubt>, Option<Fact>) {
+/// Returns the evidence for a pass, and how to accept its gaps if that is possible.
+fn findings(reading: &Reading, patterns: &LogPatterns, args: &Args) -> (Findings, Option<Fact>) {
     let mut rows = obligations(reading, patterns);
     let mut hint = None;
     match rows.iter_mut().find(|row| lacks_some_groups(row)) {
@@ -245,12 +245,12 @@ fn doubts(reading: &Reading, patterns: &LogPatterns, args: &Args) -> (Vec<Doubt>
         }
         None => {}
     }
-    let doubts = match &reading.stopped {
-        Some(why) => vec![Doubt::Incomplete(why.clone())],
-        None => Doubt::among(&rows),
-    };
 
-    (doubts, hint)
+    let findings = Findings::of_checks(reading.logs.iter().filter(|it| it.1 > 0).count());
+    match &reading.stopped {
+        Some(why) => (findings.doubting([Doubt::Incomplete(why.clone())]), hint),
+        None => (findings.requiring(&rows), hint),
+    }
 }
 
 /// Returns the obligations of a check: each file has events, and those of several nodes were compared.
@@ -266,10 +266,9 @@ fn obligations(reading: &Reading, patterns: &LogPatterns) -> Vec<Row> {
 
     let coverage = &reading.coverage;
     let has_patterns = !coverage.patterns.is_empty();
-    let followers = reading
-        .only_started
-        .iter()
-        .filter(|_| coverage.groups.is_empty() && (has_patterns || coverage.nodes == 1));
+    let followers = reading.only_started.iter().filter(|_| {
+        coverage.groups.len() <= usize::from(has_patterns) && (has_patterns || coverage.nodes == 1)
+    });
     let mut counts = Counts::default();
     // The ledger compares the replicas of named groups itself.
     if coverage.groups.is_empty() {
@@ -326,6 +325,9 @@ fn notes(reading: &Reading, patterns: &LogPatterns) -> Vec<Fact> {
         notes.extend((!reading.only_started.is_empty()).then_some(&*started));
     } else if coverage.groups.is_empty() && !coverage.patterns.is_empty() {
         notes.push("all lines were read as one consensus group; if there are several, the patterns must capture `group`");
+    }
+    if reading.monitor.violation().is_some() && !coverage.patterns.is_empty() {
+        notes.push("if the cluster's storage was formatted again between two starts, check only the lines after that");
     }
     if reading.logs.len() == 1 && coverage.nodes + reading.only_started.len() == 1 {
         notes.push(r"all lines were read as one node's; if they name several, add --node-from with a regular expression, such as 'host=(\w+)'");

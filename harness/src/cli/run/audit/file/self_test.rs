@@ -11,7 +11,7 @@ use tribunal_audit::server::Plan;
 use tribunal_audit::server::self_test::{Control, Outcome, Reason, Trial};
 use tribunal_audit::world::in_virtual_time;
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Doubt, decide};
+use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::sweep::{self, Sweep};
@@ -231,7 +231,11 @@ fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) ->
         };
         let why = why.replace(&moved(SCRATCH), &moved(UNMODIFIED));
         let doubt = Doubt::Incomplete(format!("the self-test could not run: {why}"));
-        return Report::of_decision(title, &decide(Answer::Valid, vec![doubt], accepted), "");
+        return Report::of_decision(
+            title,
+            &Findings::of_checks(0).doubting([doubt]).decide(accepted),
+            "",
+        );
     }
 
     let is_caught = |control| {
@@ -267,7 +271,13 @@ fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) ->
 
     let applicable = counted(applicable.len() as u64, "applicable control");
     let headline = format!("the test caught {} of {applicable}", caught.len());
-    let mut report = Report::of_decision(title, &decide(Answer::Valid, doubts, accepted), headline);
+    let mut report = Report::of_decision(
+        title,
+        &Findings::of_checks(caught.len())
+            .doubting(doubts)
+            .decide(accepted),
+        headline,
+    );
     let has_several_workloads = rows.iter().any(|row| row.workload != rows[0].workload);
     for row in rows {
         let mut what = name(row);

@@ -64,7 +64,11 @@ pub(super) fn finish(
     if let Some(halt) = &halt {
         doubts = vec![Doubt::Incomplete(why_halted(halt))];
     }
-    let mut report = reporter.conclude(&violations, doubts);
+    let mut report = reporter.conclude(
+        &violations,
+        searches.iter().map(Attempt::states).sum::<usize>() + results.sample.states as usize,
+        doubts,
+    );
 
     report.facts.extend(work(args, workload, results));
     report.facts.push(executed(&statistics, results.elapsed));
