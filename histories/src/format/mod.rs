@@ -36,6 +36,7 @@ mod origin;
 #[cfg(feature = "columnar")]
 pub mod parquet;
 mod readings;
+mod rivals;
 mod scan;
 mod source;
 pub mod transactions;
@@ -54,6 +55,8 @@ pub use layout::{Column, DiscardedAnswer, GrowingAnswers, Hints, Mapping};
 pub use names::{Format, FormatInfo, UnknownFormat};
 #[doc(hidden)]
 pub use readings::{Alternatives, Control, Reading, Rereading};
+#[doc(hidden)]
+pub use rivals::Rivals;
 pub use source::{Batches, Events};
 pub use write::{CannotWrite, EventWriter};
 

@@ -1,22 +1,30 @@
 //! Loads a history together with the other ways in which its fields can be read.
 
+use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::io::{self, BufRead, BufReader, Read};
 
 use serde::de::IgnoredAny;
 
 use super::error::{LoadError, ReadError};
 use super::jepsen_json::JsonPosition;
-use super::layout::{Column, Confidence, Hints, Layout, Mapping, flattened, infer};
+use super::layout::vocabulary::Class;
+use super::layout::{Column, Confidence, Hints, IGNORED, Layout, Mapping, Rule, flattened, infer};
 use super::limits::EVENT_BYTES_MAX;
 use super::operations::{self, FIRST_RECORDS, Records, table};
+use super::rivals::with_key_part;
 use super::{Format, Loaded, columns, dbcop, first_of, plain_text, scan, wrapper};
 use crate::builder::{BuildOptions, HistoryBuilder};
+use crate::history::History;
 use crate::order::{LineKind, settle};
 use crate::role::FieldRole;
 use crate::value::Value;
 
+/// A record with more fields must have the usual names.
+const INFERRED_FIELDS_MAX: usize = 4_096;
+
 /// A history, and the mapping with which it was read.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Reading {
     /// The history.
     pub loaded: Loaded,
@@ -71,6 +79,11 @@ impl Alternatives {
         }
     }
 
+    /// Returns the initial value that the file states beside its records.
+    pub fn initial(&self) -> Option<&Value> {
+        self.source.initial.as_ref()
+    }
+
     /// Returns false if the search for them was stopped.
     pub fn is_complete(&self) -> bool {
         self.layouts
@@ -107,6 +120,9 @@ struct Source {
     /// True if its records have to be unwrapped or joined, which no scanner can do.
     is_rewritten: bool,
     columns: Vec<Column>,
+    /// The fields that are parts of the key, apart from the one that the reader takes.
+    key_parts: Vec<Column>,
+    initial: Option<Value>,
     /// The hints, with only the entries that explain errors.
     errors: Hints,
 }
@@ -136,6 +152,14 @@ impl Source {
         let mut mapping =
             layout.map_or_else(|| Mapping(self.errors.columns.clone()), Layout::mapping);
         mapping.0.extend_from_slice(&self.columns);
+        for part in &self.key_parts {
+            let name = part.path.rsplit('.').next().unwrap_or_default();
+            let prefix = if layout.is_some() { "" } else { IGNORED };
+            history = with_key_part(&history, &format!("{prefix}{name}"));
+            mapping.0.retain(|it| !part.names(&it.path));
+            mapping.0.push(part.clone());
+        }
+        let history = with_listed_steps(history);
         if let Some(field) = layout.and_then(Layout::overlooked) {
             let problem = format!(
                 "the first records lack the field `{field}`; confirm its role with\n  {mapping}"
@@ -211,14 +235,14 @@ fn substitutes(records: &[Value]) -> Vec<Column> {
             continue;
         };
         let unused = flattened(&event.extra, &hints);
+        let unused =
+            BTreeSet::from_iter(unused.iter().filter_map(|(path, _)| path.split('.').next()));
         for name in fields
             .iter()
             .filter_map(|(name, _)| name.as_name())
             .filter(|name| !USUAL.contains(name))
         {
-            let is_used = unused
-                .iter()
-                .all(|(path, _)| path.split('.').next() != Some(name));
+            let is_used = !unused.contains(name);
             let role = FieldRole::of(name).filter(|it| {
                 is_used && name != "kind" && !matches!(it.0, FieldRole::Old | FieldRole::New)
             });
@@ -240,16 +264,20 @@ pub(super) fn read(
 ) -> Result<(Reading, Alternatives), LoadError> {
     let is_dbcop =
         stated == Some(Format::Dbcop) || dbcop::is_dbcop(&String::from_utf8_lossy(&head));
-    let mut columns = Vec::new();
+    let (mut columns, mut initial) = (Vec::new(), None);
     if !is_dbcop {
         complete_first_object(&mut head, rest).map_err(failed)?;
+        initial = wrapper::initial(&head);
         columns = wrapper::unwrap(&mut head, hints)?;
+        initial.take_if(|_| columns.is_empty());
     }
     let (mut hints, mut errors) = (hints.clone(), hints.clone());
     errors.columns.retain(Column::explains_error);
     hints
         .columns
         .retain(|it| it.role() != Some(FieldRole::Records) && !it.explains_error());
+
+    let key_parts = take_key_parts(&mut hints.columns);
 
     let mut format = match stated.map_or_else(|| Format::guess(head.trim_ascii_start()), Ok) {
         Ok(format) => format,
@@ -259,7 +287,8 @@ pub(super) fn read(
         Err(error) => return Err(Format::guess(&head).err().unwrap_or(error).into()),
     };
     let first = records(format, &head[..], &hints).take(FIRST_RECORDS);
-    let first: Vec<_> = first.map_while(|record| Some(record.ok()?.1)).collect();
+    let mut first: Vec<_> = first.map_while(|record| Some(record.ok()?.1)).collect();
+    first.retain(|it| !matches!(it, Value::Map(fields) if fields.len() > INFERRED_FIELDS_MAX));
     let needs_layout = || operations::needs_layout(&Vec::from_iter(&first), &hints);
     let has_layout = match format {
         Format::Operations => true,
@@ -277,6 +306,8 @@ pub(super) fn read(
         options,
         is_rewritten: false,
         columns,
+        key_parts,
+        initial,
         errors,
     };
     if has_layout {
@@ -284,6 +315,9 @@ pub(super) fn read(
         return read_by_layout(head, rest, source, &hints, control);
     }
 
+    if let Some(problem) = first.first().and_then(|it| lacks_end(it, &hints)) {
+        return Err(ReadError::NotAnOperation { line: 1, problem }.into());
+    }
     if hints.columns.is_empty() {
         source.columns.extend(substitutes(&first));
     } else {
@@ -293,6 +327,112 @@ pub(super) fn read(
 
     let reading = source.read(&mut head[..].chain(rest), None)?;
     Ok((reading, Alternatives::none(source)))
+}
+
+/// If several fields are keys, leaves the last to the reader and lets it ignore the others. Returns those.
+fn take_key_parts(columns: &mut [Column]) -> Vec<Column> {
+    let keys = columns
+        .iter_mut()
+        .filter(|it| it.role() == Some(FieldRole::Key) && it.op.is_none());
+    let mut keys = Vec::from_iter(keys);
+    // A field of that name is the key in any case.
+    keys.sort_by_key(|it| it.path == "key");
+    keys.pop();
+
+    let ignore = |column: &mut Column| {
+        let part = column.clone();
+        column.rule = Rule::Role(FieldRole::Ignore, None);
+        part
+    };
+    keys.into_iter().map(ignore).collect()
+}
+
+/// Explains a first record that is no event, and has only one of the times of an operation.
+fn lacks_end(record: &Value, hints: &Hints) -> Option<String> {
+    const NAMED_MAX: usize = 12;
+
+    let fields = flattened(record, hints);
+    let has = |role| {
+        fields
+            .iter()
+            .any(|it| hints.role(&it.0).is_some_and(|it| it.0 == role))
+    };
+    let missing = match (has(FieldRole::Start), has(FieldRole::End)) {
+        _ if operations::as_event(record).is_some() => return None,
+        (true, false) => "end",
+        (false, true) => "start",
+        _ => return None,
+    };
+    let names = Vec::from_iter(
+        fields
+            .iter()
+            .take(NAMED_MAX)
+            .map(|it| format!("{:.40}", it.0)),
+    );
+    Some(format!(
+        "the operation has no {missing} time among its fields ({}); name it with `--column NAME={missing}`",
+        names.join(", ")
+    ))
+}
+
+/// Converts the steps of transactions from objects, such as `{"op":"w","key":1,"value":2}`, to the usual lists.
+fn with_listed_steps(history: History) -> History {
+    let listed = |step: &Value| {
+        let Value::Map(fields) = step else {
+            return None;
+        };
+        let role = |name: &Value| FieldRole::of(name.as_name()?).map(|it| it.0);
+        let field = |wanted| {
+            fields
+                .iter()
+                .find(|it| role(&it.0) == Some(wanted))
+                .map(|it| it.1.clone())
+        };
+        let mut others = fields
+            .iter()
+            .filter(|it| !matches!(role(&it.0), Some(FieldRole::Key | FieldRole::Value)));
+        let name = others
+            .next()
+            .filter(|_| others.next().is_none())?
+            .1
+            .as_name()?;
+        let name = match Class::of(name) {
+            Class::Read => "r",
+            Class::Write if name == "append" => name,
+            Class::Write => "w",
+            Class::Cas | Class::Other => return None,
+        };
+        Some(Value::list([
+            name.into(),
+            field(FieldRole::Key)?,
+            field(FieldRole::Value).unwrap_or_default(),
+        ]))
+    };
+    let steps = |value: &Value| {
+        Some(Value::list(
+            value
+                .as_items()?
+                .iter()
+                .map(listed)
+                .collect::<Option<Vec<_>>>()?,
+        ))
+    };
+
+    let first = history
+        .operations()
+        .next()
+        .filter(|it| history.function(it.function) == "txn");
+    if first
+        .and_then(|it| steps(&history.value(it.input)))
+        .is_none_or(|it| it.as_items() == Some(&[]))
+    {
+        return history;
+    }
+    let Ok(history) = history.partitioned_by(|event| {
+        event.value = steps(&event.value).unwrap_or_else(|| event.value.clone());
+        Ok::<_, Infallible>(())
+    });
+    history
 }
 
 /// Refuses layouts that only the user can confirm.

@@ -8,7 +8,7 @@ use super::error::ReadError;
 use super::jepsen_json::JsonPosition;
 use super::layout::{Column, Hints, Mapping};
 use super::operations::{FIRST_RECORDS, as_event, is_operation, needs_layout, objects};
-use crate::role::FieldRole;
+use crate::role::{FieldRole, normalized};
 use crate::value::Value;
 
 /// The deepest nesting at which lists are looked for.
@@ -40,6 +40,21 @@ fn lists(text: &[u8], mut start: usize, prefix: &str, found: &mut Vec<(String, R
             }
             _ => {}
         }
+    }
+}
+
+/// Returns a field such as `initial` or `initial_value` of the object at the start of a text.
+pub(super) fn initial(text: &[u8]) -> Option<Value> {
+    let mut start = 0;
+    loop {
+        let (name, key) = value_after::<String>(text, start)?;
+        if matches!(
+            normalized(&name).strip_prefix("init"),
+            Some("" | "ial" | "ialvalue" | "ialstate")
+        ) {
+            return value_after(text, key.end).map(|it| it.0);
+        }
+        start = value_after::<IgnoredAny>(text, key.end)?.1.end;
     }
 }
 

@@ -3,7 +3,12 @@
 use std::io::{self, BufRead, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::format::{self, Alternatives, Control, Hints, Reading, Rereading};
+use regex_lite::Regex;
+use tribunal_engine::util::quantity::counted;
+use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::format::{
+    self, Alternatives, Control, Hints, LoadError, ReadError, Reading, Rereading,
+};
 use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded};
 use tribunal_report::directory::write_whole;
 use tribunal_report::progress::note;
@@ -24,18 +29,23 @@ pub(crate) enum Torn {
     Reject,
 }
 
-/// Loads a history from a file, or from standard input for `-`.
+/// Loads a history from a file, or from standard input for `-`, without the lines that match `skipped`.
 pub(crate) fn load(
     path: &Path,
     from: Option<Format>,
     options: BuildOptions,
     torn: Torn,
-    hints: &Hints,
+    (hints, skipped): (&Hints, Option<&Regex>),
     allowance: &Allowance,
 ) -> Result<(Reading, Alternatives), Failure> {
     let files = located(path)?;
-    let open =
-        || open(path, &files).map(|input| Box::new(allowance.limit(input)) as Box<dyn BufRead>);
+    let open = || -> Result<Box<dyn BufRead>, Failure> {
+        let input = allowance.limit(open(path, &files)?);
+        Ok(match skipped {
+            Some(regex) => Box::new(io::Cursor::new(without_lines(input, regex)?)),
+            None => Box::new(input),
+        })
+    };
     let reopen = || open().map_err(|failure| io::Error::other(failure.message));
     let is_stored = path.as_os_str() != "-" && files.iter().all(|file| file.is_file());
     let rereading = if is_stored {
@@ -54,7 +64,19 @@ pub(crate) fn load(
             rereading,
             stop: &|| allowance.is_late(),
         },
-    )?;
+    )
+    .map_err(|error| {
+        let is_odd_line = matches!(
+            error,
+            LoadError::Read(ReadError::NotAnEvent { .. }) | LoadError::Rule(_)
+        );
+        let mut failure = Failure::from(error);
+        if is_odd_line && skipped.is_none() {
+            failure.message +=
+                "\nif some lines are no operations, `check --skip-lines REGEX` leaves them out";
+        }
+        failure
+    })?;
     add_final_polls(path, &mut reading.loaded, options)?;
 
     match (reading.loaded.truncated, torn) {
@@ -64,6 +86,27 @@ pub(crate) fn load(
         }
         _ => Ok((reading, alternatives)),
     }
+}
+
+/// Empties the lines that match, so that the others keep their numbers.
+fn without_lines(input: impl BufRead, regex: &Regex) -> Result<Vec<u8>, Failure> {
+    let failed = |error: io::Error| Failure::io(format!("cannot read the file: {error}"));
+    let (mut text, mut count) = (Vec::new(), 0);
+    for line in Utf8::new(input).map_err(failed)?.split(b'\n') {
+        let line = line.map_err(failed)?;
+        if regex.is_match(&String::from_utf8_lossy(&line)) {
+            count += 1;
+        } else {
+            text.extend(line);
+        }
+        text.push(b'\n');
+    }
+
+    note(&format!(
+        "note: --skip-lines left out {}",
+        counted(count, "line")
+    ));
+    Ok(text)
 }
 
 /// Completes the `history.edn` of a Kafka test of Maelstrom. Only `history.txt` has the results of its final polls.

@@ -91,7 +91,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         args.format,
         options,
         args.torn,
-        &hints,
+        (&hints, None),
         &Allowance::new(None, Some(usize::MAX)),
     )
     .map_err(at)?;

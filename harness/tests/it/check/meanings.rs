@@ -146,7 +146,8 @@ fn objects_are_told_apart_as_one_says() {
          0 check tuples.edn --model register --initial 0 --partition-by tuple --follow --follow-idle 300ms
          1 check wrong.edn --model register --initial 0 --partition-by tuple
          1 check wrong.edn --model register --initial 0 --partition-by tuple --follow --follow-idle 300ms
-         1 check tables.jsonl --model register --initial 0
+         64 check tables.jsonl --model register --initial 0 => table=key
+         1 check tables.jsonl --model register --initial 0 --column table=ignore
          0 check tables.jsonl --model register --initial 0 --partition-by table
          0 check two-keys.jsonl --model register --initial 0
          1 check two-keys.jsonl --model register --initial 0 --partition-by none

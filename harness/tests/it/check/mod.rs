@@ -8,4 +8,5 @@ mod generate;
 mod layouts;
 mod meanings;
 mod picture;
+mod rivals;
 mod stored_logs;

@@ -45,7 +45,7 @@ use crate::role::FieldRole;
 use crate::value::Value;
 
 /// The prefix of the names of fields that the user has excluded.
-const IGNORED: &str = "ignored:";
+pub(super) const IGNORED: &str = "ignored:";
 
 /// The options that affect how fields are read.
 #[derive(Clone, Debug, Default)]

@@ -145,7 +145,8 @@ pub(super) fn has_word(name: &str, list: &str) -> bool {
 pub(crate) fn is_metadata(name: &str) -> bool {
     has_word(
         name,
-        "node server replica host leader endpoint target term seq index attempt attempts retries retried failover",
+        "node server served via replica host pod peer upstream coordinator leader endpoint target term seq index attempt \
+         attempts retries retried failover",
     )
 }
 

@@ -152,8 +152,18 @@ pub struct Line {
 }
 
 impl Line {
-    pub(super) fn text(&self) -> &str {
+    /// Returns the line as the server wrote it.
+    pub fn text(&self) -> &str {
         self.written.as_deref().unwrap_or(&self.stored)
+    }
+
+    /// Returns whether `journalctl` has left its message out, as it does with long ones.
+    pub(super) fn is_omitted(&self) -> bool {
+        let is_null =
+            |fields: Map<String, Value>| fields.get("MESSAGE").is_some_and(Value::is_null);
+        self.written.is_none()
+            && self.stored.contains("\"MESSAGE\"")
+            && serde_json::from_str(&self.stored).is_ok_and(is_null)
     }
 
     /// Returns the message that a logger has put into JSON.

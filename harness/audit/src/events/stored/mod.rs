@@ -45,6 +45,7 @@ impl LogPatterns {
         let logged = line.logged().unwrap_or_default();
         let may_match = |text| self.patterns.iter().any(|it| it.may_match(text));
         has_event(stored)
+            || line.is_omitted()
             || is_trace(line.text())
             || prefix::heading(stored).is_some()
             || [line.text(), stored, &logged].into_iter().any(may_match)
@@ -150,6 +151,11 @@ impl<'a> LogReader<'a> {
     /// Passes the next line of a file to the reader.
     pub fn read(&mut self, reader: &mut EventReader, source: usize, whole: &Line) {
         reader.locate_next(source, whole.part, whole.number);
+        if whole.is_omitted() {
+            let why = "journalctl has left out a message of over 4,096 bytes; export the log with `journalctl --all -o json`";
+            return reader.reject_line(source, why.to_owned());
+        }
+
         let line = &*plain_line(&whole.stored);
         let layout = &self.layouts[source];
         if let Some(heading) = prefix::heading(line) {

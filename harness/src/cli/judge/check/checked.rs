@@ -8,11 +8,11 @@ use std::time::Duration;
 use serde::Serialize;
 use tribunal_checkers::transactions::level::{Isolation, Precedence, RequiredLevels};
 use tribunal_checkers::{
-    Answer, CheckError, CheckRequest, CheckerEntry, Coverage, DecidingOption, Limits, Verdict,
-    check_history, deciding_option, with_first_reads,
+    Answer, CheckError, CheckRequest, CheckerEntry, Coverage, DecidingOption, Limits, NilRead,
+    Verdict, check_history, deciding_option, with_first_reads,
 };
 use tribunal_engine::util::machine::resident_bytes;
-use tribunal_histories::format::{Mapping, Reading};
+use tribunal_histories::format::{Mapping, Reading, Rivals};
 use tribunal_histories::{BuildOptions, Format, Kind, Loaded, PartitionBy, Value};
 use tribunal_report::progress::now;
 
@@ -67,27 +67,64 @@ impl Checked {
     }
 }
 
-/// Judges a file.
-pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<Checked, Failure> {
+/// Judges a file in its preferred reading, and compares the others.
+fn judge_readings(path: &Path, args: &Args, allowance: &Allowance) -> Result<Checked, Failure> {
     let options = BuildOptions {
         process_reuse: args.process_reuse,
         order: args.sort(),
     };
     let (file, format, torn) = (path.to_owned(), args.format, args.torn);
-    let hints = readings::hints(args);
-    let (reading, alternatives) = allowance
-        .run(move |allowance| histories::load(&file, format, options, torn, &hints, allowance))?;
+    let (hints, skipped) = (readings::hints(args), args.skip_lines.clone());
+    let (reading, alternatives, rivals) = allowance.run(move |allowance| {
+        let (reading, alternatives) = histories::load(
+            &file,
+            format,
+            options,
+            torn,
+            (&hints, skipped.as_ref()),
+            allowance,
+        )?;
+        let rivals = Rivals::of(&reading, options, &hints);
+        Ok((reading, alternatives, rivals))
+    })?;
+    let stated = alternatives
+        .initial()
+        .filter(|_| args.initial.is_none())
+        .map(|it| (it, reading.clone()));
 
     let is_over = || allowance.is_late();
     let judge = |reading| judge_loaded(reading, args, allowance.time_left());
     let mut checked = judge(reading)?;
+    if let Some((initial, reading)) = stated {
+        let has_keys = reading
+            .loaded
+            .history
+            .operations()
+            .any(|it| !it.key.is_nil());
+        let initial = &match initial {
+            Value::Map(_) if has_keys => Initial::FirstRead,
+            value => Initial::Value(value.clone()),
+        };
+        let args = Args {
+            initial: Some(initial.clone()),
+            nil_read: args.nil_read.or(Some(NilRead::Absent)),
+            ..args.clone()
+        };
+        let other = judge_loaded(reading, &args, allowance.time_left()).ok();
+        readings::compare_initial(
+            checked.verdict.answer(),
+            initial,
+            other.map(|it| it.verdict.answer()),
+        )?;
+    }
+
     let judge_other = |other| {
         judge(other)
             .ok()
             .map(|it| (it.verdict.answer(), it.mapping))
     };
     let preferred = (checked.verdict.answer(), &checked.mapping);
-    if !readings::compare(preferred, &alternatives, judge_other, is_over)? {
+    if !readings::compare_fields(preferred, &alternatives, &rivals, judge_other, is_over)? {
         let why = "stopped before all readings of the fields were compared (state their meaning with `--column`)";
         checked.verdict = Verdict::unknown(
             &*checked.verdict.checker,
@@ -102,6 +139,12 @@ pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<C
         });
     }
 
+    Ok(checked)
+}
+
+/// Judges a file.
+pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<Checked, Failure> {
+    let mut checked = judge_readings(path, args, allowance)?;
     if let Some(verdict) = readings::doubt_blind_reads(&checked, args)? {
         checked.verdict = verdict;
     } else if let Some(verdict) = readings::doubt_missing_values(&checked) {
@@ -120,7 +163,7 @@ pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<C
             mapping: &checked.mapping,
             request: &checked.request,
             args,
-            stop: &is_over,
+            stop: &|| allowance.is_late(),
         };
         if let Some(why) = doubts.resolve(checked.verdict.answer())? {
             checked.verdict = Verdict::unknown(checked.verdict.checker, why, Vec::new());

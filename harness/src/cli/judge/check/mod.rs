@@ -19,15 +19,17 @@ mod stored;
 mod texts;
 mod timeline;
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use maud::html;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::conclude::verdict::Status;
-use tribunal_histories::EqualTimes;
 use tribunal_histories::protocol_events::Protocol;
+use tribunal_histories::{EqualTimes, History, Process};
 use tribunal_report::directory::{kept, write_text};
 use tribunal_report::pages::picture::cycle::Cycles;
 use tribunal_report::pages::picture::{self, JudgedHistory};
@@ -105,7 +107,7 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         failures: 0,
     };
 
-    let (started, mut ended) = (now(), Vec::new());
+    let (started, mut ended, mut spans) = (now(), Vec::new(), Vec::new());
     for path in &args.files {
         let began = now();
         let left = args
@@ -123,6 +125,9 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             .as_ref()
             .map_or_else(|failure| failure.exit, Outcome::exit);
         ended.push((path.as_path(), exit));
+        if let (Ok(Outcome::Judged(checked)), true) = (&outcome, args.files.len() > 1) {
+            spans.extend(Span::of(&checked.loaded.history));
+        }
 
         let mut report = checker.report(path, &outcome);
         report.elapsed = began.elapsed();
@@ -139,7 +144,34 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             show(&args.report, &report);
         }
     }
-    Ok(checker.finish(report::of_files(&ended), &ended, !args.report.quiet))
+
+    let mut report = report::of_files(&ended);
+    if spans.windows(2).any(|pair| pair[0].may_share_run(&pair[1])) {
+        report.add_fact("note", "each file was checked alone, but their times overlap; if they are the clients of one run, join them: `cat FILES | tribunal check -`");
+    }
+    Ok(checker.finish(report, &ended, !args.report.quiet))
+}
+
+/// The clients of a history, and the time that it covers.
+struct Span {
+    clients: BTreeSet<Process>,
+    times: RangeInclusive<u64>,
+}
+
+impl Span {
+    fn of(history: &History) -> Option<Self> {
+        let events = history.events();
+        Some(Self {
+            times: events.first()?.time_ns()?..=events.last()?.time_ns()?,
+            clients: history.operations().map(|it| it.process).collect(),
+        })
+    }
+
+    fn may_share_run(&self, other: &Self) -> bool {
+        let overlaps =
+            self.times.contains(other.times.start()) || other.times.contains(self.times.start());
+        overlaps && (self.clients.is_disjoint(&other.clients) || self.clients.len() == 1)
+    }
 }
 
 /// Reports on the files of a check.

@@ -138,6 +138,10 @@ pub(crate) struct Args {
     #[arg(value_parser = named(PROCESS_REUSES), help_heading = READING)]
     pub(super) process_reuse: ProcessReuse,
 
+    /// Skip lines that are no operations, as in '"phase"|^#'
+    #[arg(long, value_name = "REGEX", conflicts_with = "follow", help_heading = READING)]
+    pub(super) skip_lines: Option<regex_lite::Regex>,
+
     /// Whether to accept a JSON Lines file whose last line is incomplete
     #[arg(long, value_enum, default_value_t = Torn::Reject, help_heading = READING)]
     pub(super) torn: Torn,

@@ -1,7 +1,8 @@
-//! Withholds a verdict that depends on a guess about the fields of a file.
+//! Withholds a verdict that depends on a guess about a file: all plausible readings of it must agree.
 
 use tribunal_checkers::{Answer, CheckRequest, Verdict, check_history, registry};
-use tribunal_histories::format::{Alternatives, Hints, Mapping, Reading};
+use tribunal_engine::util::command::quoted;
+use tribunal_histories::format::{Alternatives, Hints, Mapping, Reading, Rivals};
 use tribunal_histories::{Format, Operation, Outcome, PartitionBy, Value};
 
 use super::answers::disagreement;
@@ -26,49 +27,127 @@ pub(super) fn hints(args: &Args) -> Hints {
     }
 }
 
-/// Judges the other readings of a file. Returns whether that was finished before `is_over` returned true.
+/// The result of judging the other readings of an input.
+pub(super) enum Comparison<T> {
+    /// `is_complete` is false if time was over before the last one.
+    Agree { is_complete: bool },
+    /// Some readings with their verdicts, beginning with the preferred one.
+    Disagree {
+        listed: Vec<(Answer, T)>,
+        may_have_others: bool,
+    },
+}
+
+/// Compares the verdict of the preferred reading with those of the others, of which `None` is not plausible. Each has a
+/// description for the user.
+pub(super) fn compare<T>(
+    preferred: (Answer, T),
+    mut others: impl Iterator<Item = Option<(Answer, T)>>,
+    listed_max: usize,
+    is_over: impl Fn() -> bool,
+) -> Comparison<T> {
+    let answer = preferred.0;
+    let mut listed = vec![preferred];
+    let is_complete = loop {
+        let has = |wanted| listed.iter().any(|it| it.0 == wanted);
+        if answer == Answer::Unknown || others.size_hint().1 == Some(0) {
+            break true;
+        }
+        if is_over() || listed.len() >= listed_max && has(Answer::Valid) && has(Answer::Invalid) {
+            break false;
+        }
+
+        match others.next() {
+            None => break true,
+            Some(Some((Answer::Unknown, _))) if is_over() => break false,
+            Some(Some(other)) if listed.len() < listed_max || !has(other.0) => listed.push(other),
+            Some(_) => {}
+        }
+    };
+
+    if listed.iter().all(|it| it.0 == answer) {
+        return Comparison::Agree { is_complete };
+    }
+    let may_have_others = !is_complete || listed.len() >= listed_max;
+    Comparison::Disagree {
+        listed,
+        may_have_others,
+    }
+}
+
+/// Judges the other meanings of a file's fields. Returns whether that was finished before `is_over` returned true.
 ///
 /// # Errors
 /// If plausible readings have different verdicts. A reading that `judge` rejects is not plausible.
-pub(super) fn compare(
+pub(super) fn compare_fields(
     (answer, mapping): (Answer, &Mapping),
     alternatives: &Alternatives,
+    rivals: &Rivals,
     judge: impl Fn(Reading) -> Option<(Answer, Mapping)>,
     is_over: impl Fn() -> bool,
 ) -> Result<bool, Failure> {
-    if answer == Answer::Unknown {
-        return Ok(true);
-    }
+    let others = alternatives.load().map(|it| {
+        it.ok()
+            .and_then(&judge)
+            .map(|(answer, mapping)| (answer, rivals.ignored_in(&mapping)))
+    });
+    // A rival is only a suspicion, so it counts only with a verdict.
+    let suspected = rivals
+        .load(answer == Answer::Invalid)
+        .map(|it| judge(it).filter(|it| it.0 != Answer::Unknown || is_over()));
 
-    let listed_max = mapping.listed_max().max(2);
-    let mut listed = vec![(answer, mapping.clone())];
-    let mut others = alternatives.load();
-    let mut left = others.len();
-    while !is_over()
-        && let Some(other) = others.next()
-    {
-        match other.ok().and_then(&judge) {
-            Some((Answer::Unknown, _)) if is_over() => break,
-            Some(other) if listed.len() < listed_max || listed.iter().all(|it| it.0 != other.0) => {
-                listed.push(other)
-            }
-            _ => {}
+    match compare(
+        (answer, rivals.ignored_in(mapping)),
+        others.chain(suspected),
+        mapping.listed_max().max(2),
+        &is_over,
+    ) {
+        Comparison::Agree { is_complete } => {
+            Ok(answer == Answer::Unknown || is_complete && alternatives.is_complete())
         }
-        left -= 1;
-
-        let has = |wanted| listed.iter().any(|it| it.0 == wanted);
-        if listed.len() >= listed_max && has(Answer::Valid) && has(Answer::Invalid) {
-            break;
+        Comparison::Disagree {
+            listed,
+            may_have_others,
+        } => {
+            let lines = [disagreement(&listed, may_have_others)]
+                .into_iter()
+                .chain(rivals.quotes());
+            Err(Failure::usage(Vec::from_iter(lines).join("\n")))
         }
     }
+}
 
-    if listed.iter().all(|it| it.0 == answer) {
-        return Ok(left == 0 && alternatives.is_complete());
+/// Refuses a history whose verdict changes with the initial value that its file states.
+pub(super) fn compare_initial(
+    answer: Answer,
+    initial: &Initial,
+    other: Option<Answer>,
+) -> Result<(), Failure> {
+    let option = |initial: &Initial| match initial {
+        Initial::Value(value) => format!(
+            "--initial {}",
+            quoted(&serde_json::to_string(value).unwrap_or_default())
+        ),
+        Initial::FirstRead => "--initial first-read".to_owned(),
+    };
+    let other = other.map(|it| (it, option(initial)));
+    match compare(
+        (answer, option(&Initial::Value(Value::Nil))),
+        [other].into_iter(),
+        2,
+        || false,
+    ) {
+        Comparison::Agree { .. } => Ok(()),
+        Comparison::Disagree { listed, .. } => {
+            let options = listed
+                .iter()
+                .map(|(answer, option)| format!("\n{} with:\n  {option}", answer.name()));
+            Err(Failure::usage(format!(
+                "the verdict depends on the initial value beside the records; add an option{}",
+                String::from_iter(options)
+            )))
+        }
     }
-    Err(Failure::usage(disagreement(
-        &listed,
-        left > 0 || listed.len() >= listed_max,
-    )))
 }
 
 /// Accepts the preferred reading of a file that is converted, if the others get its verdict from every model that fits.
@@ -96,7 +175,13 @@ pub(crate) fn require_one_verdict(
         if let Some(preferred) = answer(reading) {
             has_model = true;
             let judge = |other: Reading| Some((answer(&other)?, other.mapping));
-            compare((preferred, &reading.mapping), alternatives, judge, || false)?;
+            compare_fields(
+                (preferred, &reading.mapping),
+                alternatives,
+                &Rivals::default(),
+                judge,
+                || false,
+            )?;
         }
     }
 

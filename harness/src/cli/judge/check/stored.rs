@@ -25,7 +25,7 @@ use crate::cli::{Failure, Resolved};
 const COPY_BYTES_MAX: u64 = 1 << 20;
 
 /// The flags that decide the verdict, besides `--negative-balances`.
-pub(super) const DECIDING_FLAGS: [&str; 16] = [
+pub(super) const DECIDING_FLAGS: [&str; 17] = [
     "model",
     "initial",
     "level",
@@ -33,6 +33,7 @@ pub(super) const DECIDING_FLAGS: [&str; 16] = [
     "format",
     "column",
     "rename",
+    "skip-lines",
     "partition-by",
     "sort",
     "process-reuse",

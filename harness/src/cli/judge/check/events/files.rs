@@ -5,6 +5,7 @@
 //! jepsen.log  n1/etcd.log  n1/etcd.conf  n2/…    a log for each folder, of the files that have events
 //! ```
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
@@ -13,6 +14,8 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 use tribunal_audit::stored_logs::{Chronology, Lines, LogPatterns};
 use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::{Digest, Order};
+use tribunal_report::progress::note;
 
 use crate::cli::Failure;
 use crate::cli::files::allowance::Allowance;
@@ -37,6 +40,11 @@ pub(super) struct Log {
 }
 
 impl Log {
+    /// Returns its files in the order of their names, if that is another one.
+    pub(super) fn parts_by_name(&self) -> Option<Vec<PathBuf>> {
+        by_name(&self.parts).filter(|it| *it != self.parts)
+    }
+
     fn of_file(path: PathBuf) -> Self {
         Self {
             parts: vec![path.clone()],
@@ -110,7 +118,35 @@ fn current_name(file: &Path) -> PathBuf {
     plain.with_file_name(&*ROTATION.replace(&name, "$1$2$3"))
 }
 
+/// Sorts the files of one rotated log by their names: `n1.log.2`, `n1.log.1`, `n1.log`. Dates rise instead.
+fn by_name(parts: &[PathBuf]) -> Option<Vec<PathBuf>> {
+    const DATE_MIN: i128 = 19_700_101;
+
+    let current = current_name(parts.first()?);
+    let digits = |file: &Path| String::from_iter(file.to_string_lossy().matches(char::is_numeric));
+    let age = |part: &PathBuf| {
+        let (name, own) = (plain_name(part), digits(&current));
+        let number = digits(&name).strip_prefix(&own)?.parse::<i128>();
+        match number {
+            _ if current_name(part) != current => None,
+            _ if name == current => Some(i128::MIN),
+            Ok(date @ DATE_MIN..) => Some(-date),
+            // As in `n1.log.old`.
+            number => Some(number.unwrap_or_default()),
+        }
+    };
+
+    let mut aged: Vec<_> = parts
+        .iter()
+        .map(|part| Some((age(part)?, part.clone())))
+        .collect::<Option<_>>()?;
+    aged.sort_by_key(|it| Reverse(it.0));
+    Some(aged.into_iter().map(|it| it.1).collect())
+}
+
 pub(super) struct Finder<'a> {
+    /// The user's choice between the names of files and their times.
+    pub(super) order: Option<Order>,
     pub(super) patterns: &'a LogPatterns,
     pub(super) allowance: &'a Allowance,
 }
@@ -178,7 +214,9 @@ impl Finder<'_> {
             parts.extend(files.into_iter().find(|file| is_named_log(file)));
         }
 
-        if !self.put_in_order(&mut parts)? {
+        let is_ordered = self.put_in_order(&mut parts)?
+            || self.drop_copy(&mut parts)? && self.put_in_order(&mut parts)?;
+        if !is_ordered {
             return Err(Failure::usage(format!(
                 "all files are checked together as one run, but {} and {} are not consecutive parts of one node's log; \
                  name one folder, or the file of each node",
@@ -218,7 +256,7 @@ impl Finder<'_> {
             {
                 return Err(Failure::usage(format!(
                     "{} seems to be an older part of {}, but their times do not show that; join the parts of a node's \
-                     log, the oldest first, or rename the file",
+                     log, the oldest first, or add `--sort file` if higher numbers are older",
                     older.display(),
                     path.display()
                 )));
@@ -244,8 +282,60 @@ impl Finder<'_> {
         search().unwrap_or_else(|_| is_named_log(file) || self.allowance.reached().is_some())
     }
 
-    /// Sorts files by their times. Returns false if they have none, or overlap.
+    /// Removes a file whose events the others have too, as with a copy of standard output. Returns whether there was one.
+    fn drop_copy(&self, parts: &mut Vec<PathBuf>) -> Result<bool, Failure> {
+        let digests = |part: &PathBuf| -> io::Result<BTreeSet<Digest>> {
+            let lines = open(part, 0, self.allowance)?.filter(|line| {
+                line.as_ref()
+                    .map_or(true, |it| self.patterns.may_matter(it))
+            });
+            lines
+                .map(|line| Ok(Digest::default().then(line?.text().trim_end().as_bytes())))
+                .collect()
+        };
+        let all = parts
+            .iter()
+            .map(|part| digests(part).map_err(Failure::cannot("read", part)));
+        let all: Vec<BTreeSet<Digest>> = all.collect::<Result<_, _>>()?;
+
+        let is_copy = |index: &usize| {
+            let is_repeated = |line| all.iter().filter(|it| it.contains(line)).count() > 1;
+            !all[*index].is_empty() && all[*index].iter().all(is_repeated)
+        };
+        let Some(copy) = (0..parts.len())
+            .filter(is_copy)
+            .min_by_key(|it| !parts[*it].to_string_lossy().ends_with("out"))
+        else {
+            return Ok(false);
+        };
+        note(&format!(
+            "note: {} was left out, because other files have all its events",
+            parts.remove(copy).display()
+        ));
+        Ok(true)
+    }
+
+    /// Sorts files by their times, or by their names if the user says so. Returns false if that gives no order.
     fn put_in_order(&self, parts: &mut [PathBuf]) -> Result<bool, Failure> {
+        let is_ordered = self.sort_by_time(parts)?;
+        let Some(mut named) =
+            by_name(parts).filter(|it| self.order == Some(Order::File) && it.len() > 1)
+        else {
+            return Ok(is_ordered);
+        };
+
+        // Some loggers give the highest number to the newest of the rotated files.
+        let rotated = ..named.len() - 1;
+        named[rotated].reverse();
+        if !(is_ordered && named == parts) {
+            named[rotated].reverse();
+            parts.clone_from_slice(&named);
+        }
+        Ok(true)
+    }
+
+    /// Returns false if the files have no times, or overlap.
+    fn sort_by_time(&self, parts: &mut [PathBuf]) -> Result<bool, Failure> {
         if parts.len() < 2 {
             return Ok(true);
         }

@@ -8,6 +8,7 @@ use tribunal_audit::stored_logs::{
     Chronology, Layout, Line, LogPatterns, LogReader, Survey, UnclearNodes, reverse,
     without_doubles,
 };
+use tribunal_checkers::Answer;
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::events::{
     EventChecker, EventCoverage, EventReader, SkippedCheck,
@@ -21,6 +22,7 @@ use tribunal_report::progress::Progress;
 use super::files::{Finder, Log, node_names, open};
 use crate::cli::files::allowance::Allowance;
 use crate::cli::judge::check::options::Args;
+use crate::cli::judge::check::readings::{Comparison, compare};
 use crate::cli::{Failure, interrupted};
 
 /// The most lines of a pipe that are held in memory for its survey.
@@ -76,6 +78,7 @@ pub(super) fn read(
     allowance: &Allowance,
 ) -> Result<Reading, Failure> {
     let logs = Finder {
+        order: args.sort,
         patterns,
         allowance,
     }
@@ -117,12 +120,37 @@ pub(super) fn read(
     }
 
     if reading.has_failed() && args.sort.is_none() {
-        context.rule_out_other_orders(&reading, &complete, &layouts, &mut sources)?;
+        let others = context
+            .other_orders(&mut sources)
+            .into_iter()
+            .map(|(order, refusal)| {
+                let other = context
+                    .judge_in(order, complete.clone(), &layouts, &sources)
+                    .ok()?;
+                // In a wrong order, a pattern's `after` may not match, which would hide the violation.
+                let keeps_events = other.incomplete_matches() <= reading.incomplete_matches();
+                let passes = !other.has_failed() && other.stopped.is_none() && keeps_events;
+                passes.then_some((Answer::Valid, refusal))
+            });
+        if let Comparison::Disagree { mut listed, .. } =
+            compare((Answer::Invalid, String::new()), others, 2, || false)
+        {
+            return Err(Failure::usage(listed.swap_remove(1).1));
+        }
     }
     Ok(reading)
 }
 
 type Input<'a> = Box<dyn Iterator<Item = io::Result<Line>> + 'a>;
+
+/// An order of lines that the user may have meant.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OtherOrder {
+    /// The files of a rotated log follow their names.
+    Names,
+    Times,
+    Backwards,
+}
 
 /// A log that has been surveyed.
 struct Source {
@@ -268,47 +296,78 @@ impl<'a> Context<'a> {
         Ok(Box::new(lines.into_iter().map(Ok)))
     }
 
-    /// Refuses logs that have failed the check, if they pass in another order that their times allow.
-    fn rule_out_other_orders(
-        &self,
-        failed: &Reading,
-        checker: &EventChecker,
-        layouts: &[Layout],
-        sources: &mut [Source],
-    ) -> Result<(), Failure> {
-        // In a wrong order, a pattern's `after` may not match, which would hide the violation.
-        let keeps_events =
-            |other: &Reading| other.incomplete_matches() <= failed.incomplete_matches();
-        let passes = |sources: &mut [Source], order| {
-            self.judge(checker.clone(), layouts, sources, order)
-                .is_ok_and(|it| !it.has_failed() && it.stopped.is_none() && keeps_events(&it))
-        };
+    /// Lists the other orders that the names and times of logs allow, each with the refusal that it would cause.
+    fn other_orders(&self, sources: &mut [Source]) -> Vec<(OtherOrder, String)> {
+        let mut orders = Vec::new();
+        let mut add =
+            |order, is_open: &dyn Fn(&mut Source) -> bool, why: &dyn Fn(&Log) -> String| {
+                let index = sources.iter_mut().position(is_open);
+                orders.extend(index.map(|it| (order, why(&sources[it].log))));
+            };
 
-        if let Some(index) = sources.iter_mut().position(|it| self.is_irregular(it))
-            && passes(sources, Some(Order::Time))
-        {
-            return Err(Failure::usage(format!(
+        add(
+            OtherOrder::Names,
+            &|it| it.log.parts_by_name().is_some(),
+            &|log| {
+                let parts = Vec::from_iter(log.parts.iter().map(|it| it.display().to_string()));
+                format!(
+                    "by their dates, the order of the files is {}, but the logs pass only in the order of the names; add \
+                 `--sort file` if the names are right, or `--sort time` if the dates are",
+                    parts.join(", ")
+                )
+            },
+        );
+        add(OtherOrder::Times, &|it| self.is_irregular(it), &|log| {
+            format!(
                 "the lines of {} are repeated or out of time order, and fail the check only as they stand; add `--sort time` \
-                 if a collector has mixed them up, or `--sort file` if the node wrote them that way",
-                sources[index].log.path.display()
-            )));
-        }
+             if a collector has mixed them up, or `--sort file` if the node wrote them that way",
+                log.path.display()
+            )
+        });
+        add(
+            OtherOrder::Backwards,
+            &|it| it.chronology.may_be_reversed(),
+            &|log| {
+                format!(
+                    "the times in {} do not show which line is the oldest, and the logs pass only if read backwards; reverse \
+             them with `tac` if the newest line comes first, or else add `--sort file`",
+                    log.path.display()
+                )
+            },
+        );
+        orders
+    }
 
-        let unclear = |source: &Source| source.chronology.may_be_reversed();
-        let Some(index) = sources.iter().position(unclear) else {
-            return Ok(());
+    fn judge_in(
+        &self,
+        order: OtherOrder,
+        checker: EventChecker,
+        layouts: &[Layout],
+        sources: &[Source],
+    ) -> Result<Reading, Failure> {
+        let mut sources = Vec::from_iter(sources.iter().map(|source| {
+            Source {
+                log: Log {
+                    parts: source
+                        .log
+                        .parts_by_name()
+                        .filter(|_| order == OtherOrder::Names)
+                        .unwrap_or_else(|| source.log.parts.clone()),
+                    path: source.log.path.clone(),
+                },
+                chronology: source.chronology.clone(),
+                is_reversed: source.is_reversed
+                    || order == OtherOrder::Backwards && source.chronology.may_be_reversed(),
+                taken: source.taken.clone(),
+                rest: None,
+            }
+        }));
+        let sort = match order {
+            OtherOrder::Names => Some(Order::File),
+            OtherOrder::Times => Some(Order::Time),
+            OtherOrder::Backwards => None,
         };
-        for source in sources.iter_mut() {
-            source.is_reversed |= unclear(source);
-        }
-        if passes(sources, None) {
-            return Err(Failure::usage(format!(
-                "the times in {} do not show which line is the oldest, and the logs pass only if read backwards; reverse \
-                 them with `tac` if the newest line comes first, or else add `--sort file`",
-                sources[index].log.path.display()
-            )));
-        }
-        Ok(())
+        self.judge(checker, layouts, &mut sources, sort)
     }
 
     fn is_irregular(&self, source: &mut Source) -> bool {
