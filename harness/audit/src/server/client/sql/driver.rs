@@ -173,7 +173,8 @@ impl Connection {
         let take_rollback = |it: &Self| it.relay.as_ref().is_some_and(Relay::take_rollback);
         take_rollback(self);
         let (result, received) = warnings::during(|| self.execute(sql));
-        if result.is_ok() && take_rollback(self) {
+        // A subject may plant a bug by replacing its `commit`.
+        if result.is_ok() && take_rollback(self) && !sql.to_uppercase().contains("ROLLBACK") {
             return Err(SqlError::Refused("COMMIT was answered with ROLLBACK"));
         }
         if result.is_ok()
