@@ -7,18 +7,20 @@ import time
 import urllib.request
 
 index, port, first, habit = sys.argv[1:]
-started, values = time.monotonic(), {}
+started = time.monotonic()
+values: dict[str, object] = {}
 
 
-def has_joined():
+def has_joined() -> bool:
     try:
-        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{first}/join").status == 200
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{first}/join")
     except OSError:
         return False
+    return True
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    def answer(self):
+    def answer(self) -> tuple[int, object]:
         if habit == "late" and time.monotonic() - started < 1:
             return 503, "not leader"
         if index != "0" and habit != "alone":
@@ -32,7 +34,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         values[self.path] = value
         return (500, "") if habit == "unsure" and value % 2 else (200, "")
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         status, body = self.answer()
         self.send_response_only(status)
         self.end_headers()
