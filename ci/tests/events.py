@@ -21,6 +21,7 @@ SEEDS_MAX = 60
 # For each program and property, the replacements that plant its bug. Some also remove an event with which another
 # property would find the bug first.
 NO_QUORUMS = {'emit("configuration", voters=self.nodes)': ""}
+NO_PROGRESS = {'emit("progress"': 'dict(note="progress"'}
 CASES: dict[str, dict[str, str]] = {
     "raft.py/correct": {},
     "raft.py/log-matching": {"self.truncate(index)": "pass"},
@@ -35,8 +36,13 @@ CASES: dict[str, dict[str, str]] = {
     "raft.py/monotonic": {"self.store(self.term,": "self.store(0,"},
     "raft.py/term-bounds": {"self.append(self.term, command)": "self.append(0 if command else self.term, command)"},
     "raft.py/election-quorum": {"self.is_majority(len(self.votes))": "len(self.votes) > 1"},
-    "raft.py/commit-quorum": {"copies = 1 +": "copies = 2 +"},
+    "raft.py/commit-quorum": {"copies = 1 +": "copies = 2 +", **NO_PROGRESS},
     "raft.py/current-term-commit": {" and self.log[match][0] == self.term": "", "self.submit([])": ""},
+    "raft.py/match-monotonic": {'max(self.match[sender], body["match"])': 'body["match"]'},
+    "raft.py/next-above-match": {'self.match[sender] < body["next"]': 'body["next"]'},
+    "raft.py/match-bounded": {"self.track(peer, 0,": "self.track(peer, len(self.log) - 1,"},
+    "raft.py/commit-monotonic": {"if indexes:": "if last != self.commit:"},
+    "raft.py/commit-matched": {"copies = 1 +": "copies = 2 +"},
     "paxos.go/correct": {},
     "paxos.go/agreement": {'"slot": m.Slot, "command": current.command}': '"slot": m.Slot, "command": pending}'},
     "paxos.go/total-order": {"\t\tapply(applied)": "\t\tapply(slot)"},
@@ -44,6 +50,10 @@ CASES: dict[str, dict[str, str]] = {
     "paxos.go/promise-kept": {'"accept" && m.Ballot >= r.Promised': '"accept"'},
     "paxos.go/shows-safe-at": {"m.Voted > current.voted": "false"},
     "paxos.go/learn-only-chosen": {" && count(current.accepts, from)": ""},
+    "paxos.go/commit-monotonic": {
+        '"chosen" && chosen[m.Slot] == ""': '"chosen"',
+        'emit("commit-index"': 'if slot < applied { applied = slot }; emit("commit-index"',
+    },
     "zab.py/correct": {},
     "zab.py/total-order": {'body["length"] == len(self.history) + 1': 'body["length"] > len(self.history)'},
     "zab.py/agreement": {
@@ -69,6 +79,8 @@ CASES: dict[str, dict[str, str]] = {
         'self.broadcast(type="new_leader"': 'self.establish(); self.broadcast(type="new_leader"',
     },
     "zab.py/quorum-delivery": {'length >= body["length"] for': "1 for"},
+    "zab.py/match-monotonic": {'max(self.stored.get(sender, 0), body["length"])': 'body["length"]'},
+    "zab.py/match-bounded": {'max(self.stored.get(sender, 0), body["length"])': "len(self.history)"},
 }
 
 

@@ -45,13 +45,14 @@ invalid() {
     exit 1
 }
 
-valid raft register '"snapshot","index":[1-9]' '"truncate"'
+valid raft register '"snapshot","index":[1-9]' '"truncate"' '"match_index":[1-9]' '"commit-index"'
 valid raft membership '"outgoing":\["'
 valid paxos consensus '"learn"'
-valid multi_paxos register '"wiped":true'
-valid zab broadcast '"snapshot","epoch":[1-9]'
+valid multi_paxos register '"wiped":true' '"commit-index"'
+valid zab broadcast '"snapshot","epoch":[1-9]' '"progress"'
 
 invalid raft vote-without-log-check
+invalid raft match-index-decreases
 invalid paxos accept-unchecked
 invalid multi_paxos ballot-not-checked
 invalid zab delivers-newest-first

@@ -88,3 +88,15 @@ pub use disk::{CrashLoss, Disk};
 pub use host::Host;
 pub use staged::Staged;
 pub use world::World;
+
+/// Returns up to which index a leader of the built-in ZAB counts each node's history as stored. Its view does not show
+/// that. The list is empty for any other state.
+#[doc(hidden)]
+pub fn zab_acknowledgements(state: &dyn std::any::Any) -> Vec<(tribunal_histories::NodeId, u64)> {
+    #[cfg(feature = "protocols")]
+    if let Some(node) = state.downcast_ref::<zab::Zab>() {
+        return node.acknowledgements();
+    }
+    let _ = state;
+    Vec::new()
+}

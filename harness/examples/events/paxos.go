@@ -110,6 +110,7 @@ func learn(slot int, command string) {
 		current = proposal{}
 		apply(applied)
 	}
+	emit("commit-index", fields{"slot": applied})
 	if pending != "" && current.ballot == 0 {
 		propose()
 	}

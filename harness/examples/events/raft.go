@@ -108,6 +108,7 @@ func (r *Raft) resetTimer() {
 func (r *Raft) become(role string) {
 	r.Role, r.Votes, r.Next, r.Match = role, map[string]bool{}, map[string]int{}, map[string]int{}
 	emit("role", object{"term": r.Term, "role": role})
+	emit("commit-index", object{"term": r.Term, "index": r.Commit})
 	r.resetTimer()
 }
 
@@ -155,6 +156,7 @@ func (r *Raft) commitUpTo(last int) {
 	for r.Commit < last {
 		r.Commit++
 		emit("commit", object{"index": r.Commit})
+		emit("commit-index", object{"term": r.Term, "index": r.Commit})
 
 		entry := r.Log[r.Commit]
 		command := entry.Command
@@ -196,8 +198,14 @@ func (r *Raft) onAppend(from string, m Body) {
 	r.send(from, object{"type": "appended", "term": r.Term, "index": index})
 }
 
+// emitProgress leaves out `next_index`, because a rejection may lower it to the match index or below.
+func (r *Raft) emitProgress(peer string) {
+	emit("progress", object{"term": r.Term, "follower": peer, "match_index": r.Match[peer]})
+}
+
 func (r *Raft) onAppended(from string, index int) {
 	r.Match[from], r.Next[from] = index, index+1
+	r.emitProgress(from)
 	copies := 1
 	for _, match := range r.Match {
 		if match >= index {
@@ -229,6 +237,7 @@ func (r *Raft) onPeer(from string, m Body) {
 			r.become("leader")
 			for _, node := range r.nodes {
 				r.Next[node] = len(r.Log)
+				r.emitProgress(node)
 			}
 		}
 	case m.Type == "append":

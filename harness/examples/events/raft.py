@@ -22,9 +22,12 @@ class Raft(Replica):
     def recover(self) -> None:
         self.term, self.voted_for, self.log = self.load(0, None, [[0, None]])
         self.role, self.commit = "follower", 0
+        self.match: dict[str, int] = {}
+        self.next: dict[str, int] = {}
         emit("configuration", voters=self.nodes)
         emit("snapshot", index=0)
         emit("term", term=self.term)
+        emit("commit-index", term=self.term, index=self.commit)
         for index, (term, command) in enumerate(self.log[1:], 1):
             emit("append", index=index, term=term, value=command)
 
@@ -39,6 +42,7 @@ class Raft(Replica):
     def enter_term(self, term: int, role: str) -> None:
         self.term, self.voted_for = term, None
         emit("term", term=term)
+        emit("commit-index", term=term, index=self.commit)
         self.become(role, None)
         self.persist()
 
@@ -62,10 +66,15 @@ class Raft(Replica):
         if indexes:
             self.commit = last
             emit("commit", index=last)
+            emit("commit-index", term=self.term, index=last)
         for index in indexes:
             if command := self.log[index][1]:
                 emit("apply", index=index, value=command)
                 self.execute(command)
+
+    def track(self, peer: str, match: int, next_index: int) -> None:
+        self.match[peer], self.next[peer] = match, next_index
+        emit("progress", term=self.term, follower=peer, match_index=match, next_index=next_index)
 
     def on_timer(self) -> None:
         if self.role != "leader":
@@ -109,8 +118,8 @@ class Raft(Replica):
             self.votes.add(sender)
             if self.is_majority(len(self.votes)):
                 self.become("leader", self.name)
-                self.next: dict[str, int] = dict.fromkeys(self.peers(), len(self.log))
-                self.match = dict.fromkeys(self.peers(), 0)
+                for peer in self.peers():
+                    self.track(peer, 0, len(self.log))
                 self.submit([])
 
     def on_append(self, sender: str, body: Body) -> None:
@@ -131,16 +140,16 @@ class Raft(Replica):
         self.send(sender, type="appended", term=self.term, match=match)
 
     def on_rejected(self, sender: str, body: Body) -> None:
-        if self.role == "leader" and body["next"] < self.next[sender]:
-            self.next[sender] = body["next"]
+        if self.role == "leader" and self.match[sender] < body["next"] < self.next[sender]:
+            self.track(sender, self.match[sender], body["next"])
             self.replicate(sender)
 
     def on_appended(self, sender: str, body: Body) -> None:
         if self.role != "leader":
             return
         is_news = body["match"] > self.match[sender]
-        match = self.match[sender] = max(self.match[sender], body["match"])
-        self.next[sender] = match + 1
+        match = max(self.match[sender], body["match"])
+        self.track(sender, match, match + 1)
 
         copies = 1 + sum(other >= match for other in self.match.values())
         if self.is_majority(copies) and self.log[match][0] == self.term:

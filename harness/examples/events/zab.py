@@ -102,6 +102,8 @@ class Zab(Replica):
     def on_ack(self, sender: str, body: Body) -> None:
         if self.stored:
             self.stored[sender] = max(self.stored.get(sender, 0), body["length"])
+            counter = sum(epoch == self.epoch for epoch, _, _ in self.history[: self.stored[sender]])
+            emit("progress", epoch=self.epoch, counter=counter, follower=sender)
         if self.is_majority(sum(length >= body["length"] for length in self.stored.values())):
             self.deliver_up_to(body["length"])
             self.establish()

@@ -10,7 +10,7 @@ use super::ballots::{Part, TieBreaker};
 use super::{Ballot, NodeNames, Payload, spelling};
 use crate::{NodeSet, Role, Value};
 
-const FIELD_COUNT: usize = 20;
+const FIELD_COUNT: usize = 23;
 
 /// Returns the index of one of our fields. Each event needs a dozen lookups, and a match is quicker than a search.
 fn field_index(name: &str) -> Option<usize> {
@@ -35,6 +35,9 @@ fn field_index(name: &str) -> Option<usize> {
         b"group" => 17,
         b"seq" => 18,
         b"leader" => 19,
+        b"follower" => 20,
+        b"match_index" => 21,
+        b"next_index" => 22,
         _ => return None,
     })
 }
@@ -146,6 +149,14 @@ impl<'a> Fields<'a> {
     /// Returns whether a field is -1, which stands for no entry in a log that begins at 0.
     pub(super) fn is_before_log(&self, name: &str) -> bool {
         matches!(self.get(name), Some("-1" | "\"-1\""))
+    }
+
+    /// Reads the index of the last entry in a prefix of the log. -1 for an empty prefix becomes 0.
+    pub(super) fn last_index(&self, name: &str) -> Result<u64, String> {
+        if self.is_before_log(name) {
+            return Ok(0);
+        }
+        self.number(name)
     }
 
     pub(super) fn flag(&self, name: &str) -> Result<bool, String> {

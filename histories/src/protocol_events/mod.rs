@@ -80,6 +80,8 @@ impl Protocol {
                 "snapshot",
                 "configuration",
                 "follow",
+                "progress",
+                "commit-index",
             ],
             Self::Paxos => &[
                 "start",
@@ -90,6 +92,7 @@ impl Protocol {
                 "role",
                 "snapshot",
                 "configuration",
+                "commit-index",
             ],
             Self::Zab => &[
                 "start",
@@ -100,6 +103,7 @@ impl Protocol {
                 "apply",
                 "snapshot",
                 "configuration",
+                "progress",
             ],
         }
     }
@@ -225,6 +229,26 @@ pub enum RaftEvent {
         #[serde(serialize_with = "as_name")]
         leader: NodeId,
     },
+    /// As the leader, it set or changed its indexes for a follower.
+    Progress {
+        /// The term that it leads.
+        term: u64,
+        /// The follower.
+        #[serde(serialize_with = "as_name")]
+        follower: NodeId,
+        /// The last entry that the follower is known to have, or 0.
+        match_index: u64,
+        /// The next entry to send. `None` if the implementation lets it fall to the match index or below.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        next_index: Option<u64>,
+    },
+    /// Its commit index changed in either direction, or it entered a term with it.
+    CommitIndex {
+        /// The current term.
+        term: u64,
+        /// The commit index.
+        index: u64,
+    },
 }
 
 /// What a Paxos node did. Single-decree Paxos uses slot 0.
@@ -282,6 +306,11 @@ pub enum PaxosEvent {
         /// How many of them choose a value, or `None` for a majority.
         #[serde(skip_serializing_if = "Option::is_none")]
         quorum: Option<usize>,
+    },
+    /// Its commit index changed in either direction.
+    CommitIndex {
+        /// The slot up to which it knows all values to be chosen.
+        slot: u64,
     },
 }
 
@@ -347,6 +376,16 @@ pub enum ZabEvent {
         #[serde(serialize_with = "as_names")]
         outgoing: NodeSet,
     },
+    /// As the leader, it changed how far it counts a follower as having acknowledged its epoch.
+    Progress {
+        /// The leader's epoch.
+        epoch: u64,
+        /// The last acknowledged transaction of that epoch, or 0 if the follower has only synchronized.
+        counter: u64,
+        /// The follower.
+        #[serde(serialize_with = "as_name")]
+        follower: NodeId,
+    },
 }
 
 /// A Paxos ballot: a round, and the number of its proposer to break ties.
@@ -399,6 +438,10 @@ impl ProtocolEvent {
             Self::Zab(Z::Ack { .. }) => "ack",
             Self::Zab(Z::Deliver { .. }) => "deliver",
             Self::Raft(R::Role { .. }) | Self::Paxos(P::Role { .. }) => "role",
+            Self::Raft(R::Progress { .. }) | Self::Zab(Z::Progress { .. }) => "progress",
+            Self::Raft(R::CommitIndex { .. }) | Self::Paxos(P::CommitIndex { .. }) => {
+                "commit-index"
+            }
             Self::Raft(R::Apply { .. })
             | Self::Paxos(P::Apply { .. })
             | Self::Zab(Z::Apply { .. }) => "apply",

@@ -238,6 +238,16 @@ fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<
         },
         "truncate" => RaftEvent::Truncate { index: index()? },
         "commit" => RaftEvent::Commit { index: index()? },
+        "commit-index" => RaftEvent::CommitIndex {
+            term: term()?,
+            index: fields.last_index("index")?,
+        },
+        "progress" => RaftEvent::Progress {
+            term: term()?,
+            follower: names.resolve(&fields.text("follower")?)?,
+            match_index: fields.last_index("match_index")?,
+            next_index: fields.optional("next_index", Fields::last_index)?,
+        },
         "apply" => RaftEvent::Apply {
             index: index()?,
             value: fields.payload()?,
@@ -297,8 +307,12 @@ fn paxos_event(
         "role" => PaxosEvent::Role {
             role: fields.role("role")?,
         },
-        "snapshot" if fields.is_before_log("slot") => PaxosEvent::Snapshot { slot: 0 },
-        "snapshot" => PaxosEvent::Snapshot { slot: slot()? },
+        "snapshot" => PaxosEvent::Snapshot {
+            slot: fields.last_index("slot")?,
+        },
+        "commit-index" => PaxosEvent::CommitIndex {
+            slot: fields.last_index("slot")?,
+        },
         "configuration" => PaxosEvent::Configuration {
             voters: fields.nodes("voters", names)?,
             quorum: fields
@@ -347,6 +361,14 @@ fn zab_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<Z
                 value: fields.payload()?,
             }
         }
+        "progress" => {
+            let (epoch, counter) = fields.zxid()?;
+            ZabEvent::Progress {
+                epoch,
+                counter,
+                follower: names.resolve(&fields.text("follower")?)?,
+            }
+        }
         "configuration" => ZabEvent::Configuration {
             voters: fields.nodes("voters", names)?,
             outgoing: fields.outgoing(names)?,
@@ -379,6 +401,10 @@ mod tests {
             r#"{"tribunal":"raft/1","event":"role","term":2,"role":"pre-candidate"}"#,
             r#"{"tribunal":"raft/1","event":"append","index":1,"term":2}"#,
             r#"{"tribunal":"raft/1","event":"configuration","voters":["n1","n2"],"outgoing":["n3"]}"#,
+            r#"{"tribunal":"raft/1","event":"progress","term":2,"follower":"n3","match_index":4,"next_index":6}"#,
+            r#"{"tribunal":"raft/1","event":"commit-index","term":2,"index":4}"#,
+            r#"{"tribunal":"paxos/1","event":"commit-index","slot":4}"#,
+            r#"{"tribunal":"zab/1","event":"progress","epoch":1,"counter":2,"follower":"n3"}"#,
             r#"{"tribunal":"paxos/1","event":"promise","ballot":[3,1]}"#,
             r#"{"tribunal":"paxos/1","event":"accept","slot":0,"ballot":[3,1]}"#,
             r#"{"tribunal":"zab/1","event":"configuration","voters":["n1"],"outgoing":["n3"]}"#,
@@ -476,6 +502,10 @@ mod tests {
             (
                 r#"{"tribunal":"paxos/1","event":"accept","slot":1,"ballot":1,"val":1}"#,
                 "did you mean `value`",
+            ),
+            (
+                r#"{"tribunal":"raft/1","event":"progress","term":1,"follower":2,"match_index":0,"nextIndex":1}"#,
+                "did you mean `next_index`",
             ),
             (
                 r#"{"tribunal":"raft/1","event":"start","gruop":1}"#,

@@ -118,6 +118,14 @@ impl Zab {
         &self.machine
     }
 
+    /// Returns up to which index this node, as a leader, counts each node's history as stored.
+    pub(crate) fn acknowledgements(&self) -> Vec<(NodeId, Index)> {
+        let ServerPhase::Leading(leading) = &self.stage else {
+            return Vec::new();
+        };
+        Vec::from_iter(leading.stored.iter().map(|(node, index)| (*node, *index)))
+    }
+
     fn phase(&self) -> Phase {
         match &self.stage {
             ServerPhase::Looking(_) => Phase::Election,

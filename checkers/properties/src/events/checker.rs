@@ -250,7 +250,7 @@ impl EventChecker {
     }
 
     pub(crate) fn finish(&mut self) -> Result<(), Violation> {
-        let (Some(family), false) = (&self.family, self.has_error) else {
+        let (Some(family), false) = (&mut self.family, self.has_error) else {
             return Ok(());
         };
         let Details { cx, suspicion, .. } = &mut self.details.0;

@@ -8,6 +8,7 @@ use tribunal_histories::protocol_events::{
 use tribunal_histories::{NodeId, NodeSet, Zxid};
 
 use super::applied::Applied;
+use super::bookkeeping::Bookkeeping;
 use super::context::{Checked, Context, Origin, Position, Problem, position};
 use super::diagram::{Cell, LogDiagram, Row};
 use super::paxos::Paxos;
@@ -22,6 +23,7 @@ const COLUMNS: usize = 8;
 pub(super) struct Family {
     pub(super) protocol: Protocol,
     pub(super) applied: Applied,
+    bookkeeping: Bookkeeping,
     specific: Specific,
 }
 
@@ -80,6 +82,7 @@ impl Family {
         let mut family = Self {
             protocol,
             applied: Applied::new(protocol),
+            bookkeeping: Bookkeeping::default(),
             specific,
         };
         family.resize(nodes);
@@ -97,6 +100,7 @@ impl Family {
 
     pub(super) fn restart(&mut self, cx: &mut Context, node: NodeId, wiped: bool) {
         self.applied.cursor_mut(node).restart(wiped);
+        self.bookkeeping.restart(node, wiped);
         match &mut self.specific {
             Specific::Raft(raft) => raft.restart(node, wiped),
             Specific::Paxos(paxos) => paxos.restart(cx, node, wiped),
@@ -110,8 +114,12 @@ impl Family {
         at: Origin,
         event: &ProtocolEvent,
     ) -> Checked {
+        let mut voters = NodeSet::EMPTY;
         match (&mut self.specific, *event) {
-            (Specific::Raft(raft), ProtocolEvent::Raft(event)) => raft.observe(cx, at, event)?,
+            (Specific::Raft(raft), ProtocolEvent::Raft(event)) => {
+                raft.observe(cx, &self.bookkeeping, at, event)?;
+                voters = raft.voters(at.node);
+            }
             (Specific::Paxos(paxos), ProtocolEvent::Paxos(event)) => {
                 paxos.observe(cx, at, event)?
             }
@@ -127,6 +135,7 @@ impl Family {
                 return Problem::error(&[at], sentence).fail();
             }
         }
+        self.bookkeeping.observe(cx, at, *event, voters)?;
 
         match action_of(event) {
             Some((position, Action::Apply(value))) => {
@@ -146,6 +155,9 @@ impl Family {
     }
 
     pub(super) fn settle(&mut self, cx: &mut Context, time: u64) -> Checked {
+        if cx.has_clock {
+            self.bookkeeping.settle(cx, time)?;
+        }
         match &mut self.specific {
             Specific::Raft(raft) => raft.settle(cx, time),
             Specific::Paxos(paxos) => paxos.settle(cx, time),
@@ -154,7 +166,8 @@ impl Family {
     }
 
     /// Runs the checks that need all events of the run.
-    pub(super) fn finish(&self, cx: &mut Context) -> Checked {
+    pub(super) fn finish(&mut self, cx: &mut Context) -> Checked {
+        self.bookkeeping.settle(cx, u64::MAX)?;
         self.applied.finish(cx);
         match &self.specific {
             Specific::Raft(raft) => raft.finish(cx),

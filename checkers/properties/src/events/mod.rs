@@ -12,6 +12,7 @@
 //! because they need the complete state of a node after each step, in one global order, and remember the whole run.
 
 mod applied;
+mod bookkeeping;
 mod checker;
 mod configurations;
 mod context;

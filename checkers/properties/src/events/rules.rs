@@ -46,6 +46,46 @@ pub(super) static SAME_STATE: PropertyInfo = PropertyInfo {
     ..TOTAL_ORDER
 };
 
+pub(super) static MATCH_MONOTONIC: PropertyInfo = PropertyInfo {
+    id: "EV6",
+    name: "match-monotonic",
+    statement: "within its term or epoch, a leader never lowers the match index of a follower",
+    source: "Raft figure 2 (matchIndex)",
+    ..TOTAL_ORDER
+};
+
+pub(super) static NEXT_ABOVE_MATCH: PropertyInfo = PropertyInfo {
+    id: "EV7",
+    name: "next-above-match",
+    statement: "a leader's next index for a follower is above its match index",
+    source: "etcd's raft, tracker/progress.go; SandTable NextIdxGtMatchIdx",
+    ..TOTAL_ORDER
+};
+
+pub(super) static MATCH_BOUNDED: PropertyInfo = PropertyInfo {
+    id: "EV8",
+    name: "match-bounded",
+    statement: "a leader raises a match index only to an entry that the follower has stored",
+    source: "Raft figure 2 (matchIndex); ccfraft.tla MatchIndexBoundedByLogInv",
+    ..TOTAL_ORDER
+};
+
+pub(super) static COMMIT_MONOTONIC: PropertyInfo = PropertyInfo {
+    id: "EV9",
+    name: "commit-monotonic",
+    statement: "a running node never lowers its commit index; in Raft, within a term",
+    source: "Raft figure 2 (commitIndex)",
+    ..TOTAL_ORDER
+};
+
+pub(super) static COMMIT_MATCHED: PropertyInfo = PropertyInfo {
+    id: "EV10",
+    name: "commit-matched",
+    statement: "a leader commits an entry of its term only after the match indexes of a majority have reached it",
+    source: "Raft figure 2 (rules for leaders)",
+    ..TOTAL_ORDER
+};
+
 /// What a property needs to be checked.
 #[derive(Debug)]
 pub struct Rule {
@@ -99,6 +139,14 @@ static RAFT: &[Rule] = &[
         &raft::current_term_commit::INFO,
         &[&["append", "role", "commit", "configuration"]],
     ),
+    rule(&MATCH_MONOTONIC, &[&["progress"]]),
+    rule(&NEXT_ABOVE_MATCH, &[&["progress"]]),
+    clocked(&MATCH_BOUNDED, &[&["append", "role", "progress"]]),
+    rule(&COMMIT_MONOTONIC, &[&["commit-index"]]),
+    rule(
+        &COMMIT_MATCHED,
+        &[&["append", "role", "commit", "configuration", "progress"]],
+    ),
 ];
 
 static PAXOS: &[Rule] = &[
@@ -114,6 +162,7 @@ static PAXOS: &[Rule] = &[
         &paxos::learn_only_chosen::INFO,
         &[&["accept", "learn", "configuration"]],
     ),
+    rule(&COMMIT_MONOTONIC, &[&["commit-index"]]),
 ];
 
 static ZAB: &[Rule] = &[
@@ -134,6 +183,8 @@ static ZAB: &[Rule] = &[
         &zab::quorum_delivery::INFO,
         &[&["deliver", "propose", "epoch", "ack", "configuration"]],
     ),
+    rule(&MATCH_MONOTONIC, &[&["progress"]]),
+    clocked(&MATCH_BOUNDED, &[&["ack", "configuration", "progress"]]),
 ];
 
 /// Returns the rules of a protocol, the best known first.
@@ -159,6 +210,12 @@ pub fn assumption(id: &str) -> Option<&'static str> {
     if binding.iter().any(|info| info.id == id) {
         Some(
             "This assumes that nodes print these events in order, and only once they are ready to answer.",
+        )
+    } else if id == NEXT_ABOVE_MATCH.id {
+        Some("This costs only repeated entries. If your leader allows it, leave out `next_index`.")
+    } else if id == COMMIT_MATCHED.id {
+        Some(
+            "This assumes that a leader prints each `progress` before the `commit` that rests on it.",
         )
     } else if all.any(|rule| rule.property.id == id && rule.needs_clock) {
         Some("This assumes that all nodes print and flush their events before they answer.")

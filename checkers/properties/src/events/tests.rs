@@ -22,6 +22,9 @@ fn line(protocol: Protocol, short: &str) -> String {
         (_, "epoch") => "epoch role",
         (_, "promise") => "ballot slot",
         (_, "accept") => "slot ballot value",
+        (Protocol::Raft, "progress") => "term follower match_index next_index",
+        (Protocol::Raft, "commit-index") => "term index",
+        (_, "progress") => "epoch counter follower",
         (Protocol::Raft, "apply") => "index value",
         (Protocol::Raft, _) => "index term value",
         (Protocol::Paxos, _) => "slot value",
@@ -161,6 +164,18 @@ fn assumptions_are_listed_in_every_order() {
             Some(SkippedCheck::OwnQuorums),
         ),
         ([committed, r#"configuration ["n1","n2"] 2"#], None),
+        (
+            ["progress 1 n2 4, progress 1 n2 0", "term 1"],
+            Some(SkippedCheck::ResetMatches),
+        ),
+        (
+            ["progress 1 b 4, progress 1 b 2", "term 1, start true"],
+            Some(SkippedCheck::UnmatchedWipes),
+        ),
+        (
+            ["progress 1 n2 4, progress 1 n2 2", "term 1, start true"],
+            None,
+        ),
     ];
 
     for (nodes, expected) in cases {

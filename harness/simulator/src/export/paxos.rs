@@ -26,6 +26,7 @@ struct Node {
     accepted: Option<PaxosEvent>,
     learned: usize,
     applied: u64,
+    commit_index: Option<u64>,
 }
 
 impl Paxos {
@@ -80,6 +81,11 @@ impl Paxos {
                 slot,
                 value: payload(record.prefix),
             });
+        }
+
+        let slot = view.commit_index;
+        if matches!(view.facet, Facet::Replica(_)) && is_new(&mut node.commit_index, slot) {
+            emit(PaxosEvent::CommitIndex { slot });
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_histories::protocol_events::RaftEvent;
-use tribunal_histories::{Facet, LogRecord, NodeId, Observation, Role, View, Voters};
+use tribunal_histories::{Facet, LogRecord, NodeId, Observation, PeerProgress, Role, View, Voters};
 
 use super::reported::{ReportedLog, is_new, payload, since_start};
 
@@ -19,6 +19,9 @@ struct Node {
     campaigns: BTreeSet<u64>,
     log: ReportedLog,
     commit_index: u64,
+    /// The term and index of its last `commit-index`.
+    current_commit: Option<(u64, u64)>,
+    peers: BTreeMap<NodeId, Option<(u64, PeerProgress)>>,
 }
 
 impl Raft {
@@ -62,16 +65,13 @@ impl Raft {
         }
 
         node.observe_log(&now.view, emit);
+        node.observe_bookkeeping(now, emit);
+        node.observe_commits(&now.view, emit);
     }
 }
 
 impl Node {
     fn observe_log(&mut self, view: &View<'_>, emit: &mut dyn FnMut(RaftEvent)) {
-        let snapshot = |(index, last): (u64, LogRecord)| RaftEvent::Snapshot {
-            index,
-            term: Some(last.term),
-        };
-
         if let Some(last) = self.log.installed(view) {
             emit(snapshot(last));
         }
@@ -82,7 +82,29 @@ impl Node {
             let value = payload(prefix);
             emit(RaftEvent::Append { index, term, value });
         }
+    }
 
+    fn observe_bookkeeping(&mut self, now: &Observation<'_>, emit: &mut dyn FnMut(RaftEvent)) {
+        let (term, index) = (now.view.term, now.view.commit_index);
+        for (follower, peer) in NodeId::all(now.logs.nodes()).zip(now.view.peers) {
+            if follower != now.node
+                && is_new(self.peers.entry(follower).or_default(), (term, *peer))
+            {
+                emit(RaftEvent::Progress {
+                    term,
+                    follower,
+                    match_index: peer.match_index,
+                    next_index: Some(peer.next_index),
+                });
+            }
+        }
+
+        if is_new(&mut self.current_commit, (term, index)) {
+            emit(RaftEvent::CommitIndex { term, index });
+        }
+    }
+
+    fn observe_commits(&mut self, view: &View<'_>, emit: &mut dyn FnMut(RaftEvent)) {
         if view.commit_index > self.commit_index {
             self.commit_index = view.commit_index;
             emit(RaftEvent::Commit {
@@ -97,4 +119,9 @@ impl Node {
             emit(snapshot(last));
         }
     }
+}
+
+fn snapshot((index, last): (u64, LogRecord)) -> RaftEvent {
+    let term = Some(last.term);
+    RaftEvent::Snapshot { index, term }
 }

@@ -6,6 +6,7 @@ use tribunal_histories::protocol_events::ZabEvent;
 use tribunal_histories::{
     Cause, Claim, Digest, Facet, LogRecord, NodeId, NodeSet, Observation, Quorum, Role, Zxid,
 };
+use tribunal_protocols::zab_acknowledgements;
 
 use super::reported::{ReportedLog, is_new, payload, since_start};
 
@@ -21,6 +22,7 @@ struct Node {
     epoch: Option<(u64, Role)>,
     acknowledged: Option<Zxid>,
     log: ReportedLog,
+    followers: BTreeMap<NodeId, Option<Zxid>>,
 }
 
 impl Zab {
@@ -79,11 +81,42 @@ impl Zab {
         if let Some((_, last)) = node.log.compacted(view.log) {
             emit(snapshot(&self.zxids, last));
         }
-        proposals.into_iter().for_each(emit);
+        proposals.into_iter().for_each(&mut *emit);
+        if let Some(epoch) = leads {
+            node.observe_progress(now, epoch, &self.zxids, emit);
+        }
     }
 }
 
 impl Node {
+    fn observe_progress(
+        &mut self,
+        now: &Observation<'_>,
+        epoch: u64,
+        zxids: &BTreeMap<Digest, Zxid>,
+        emit: &mut dyn FnMut(ZabEvent),
+    ) {
+        let state = now.logs.state(now.node);
+        for (follower, index) in state.into_iter().flat_map(zab_acknowledgements) {
+            let Some(last) = now.view.log.at(index).filter(|_| follower != now.node) else {
+                continue;
+            };
+
+            let own = zxids.get(&last.prefix).filter(|zxid| zxid.epoch == epoch);
+            let counter = own.map_or(0, |zxid| zxid.counter);
+            if is_new(
+                self.followers.entry(follower).or_default(),
+                Zxid { epoch, counter },
+            ) {
+                emit(ZabEvent::Progress {
+                    epoch,
+                    counter,
+                    follower,
+                });
+            }
+        }
+    }
+
     fn observe_acks(&mut self, now: &Observation<'_>, emit: &mut dyn FnMut(ZabEvent)) {
         for claim in now.sent.iter().flat_map(|message| &message.claims) {
             if let Claim::Follows(history) | Claim::Stored(history) = claim

@@ -152,6 +152,16 @@ impl Entries {
         self.appended.get(&(index, term)).map(|entry| entry.nodes)
     }
 
+    /// Returns the nodes that have appended an entry at an index, with this term or any, unless that is forgotten.
+    pub(super) fn holders_at(&self, index: Index, term: Option<u64>) -> Option<NodeSet> {
+        let terms = (index, term.unwrap_or(0))..=(index, term.unwrap_or(u64::MAX));
+        let holders = self
+            .appended
+            .range(terms)
+            .flat_map(|(_, it)| it.nodes.iter());
+        (index > self.forgotten).then(|| holders.collect())
+    }
+
     /// Returns the nodes that have appended the first entry of a term after an index.
     pub(super) fn holders_of_term(&self, index: Index, term: u64) -> NodeSet {
         let first = self

@@ -3,19 +3,22 @@
 mod elections;
 mod entries;
 mod log;
+mod matches;
 mod quorums;
 mod terms;
 
 use std::collections::VecDeque;
 
 use tribunal_histories::protocol_events::RaftEvent;
-use tribunal_histories::{ByNode, NodeId, Role, Voters};
+use tribunal_histories::{ByNode, NodeId, NodeSet, Role, Voters};
 
 use self::elections::{Commit, Elections};
 use self::entries::Entries;
 use self::log::{Entry, Log, Outline};
+use self::matches::Matches;
 use self::quorums::{Claim, Decision};
 use self::terms::Terms;
+use super::bookkeeping::Bookkeeping;
 use super::configurations::Configurations;
 use super::context::{Checked, Context, Origin, Position, Problem};
 use super::coverage::SkippedCheck;
@@ -30,6 +33,7 @@ pub(super) struct Raft {
     entries: Entries,
     elections: Elections,
     claims: VecDeque<Claim>,
+    matches: Matches,
     /// False while only elections have been reported, so that it is unknown when a leader steps down.
     reports_step_downs: bool,
 }
@@ -99,7 +103,15 @@ impl Raft {
         }
     }
 
-    pub(super) fn observe(&mut self, cx: &mut Context, at: Origin, event: RaftEvent) -> Checked {
+    /// Checks an event before `bookkeeping` includes it.
+    pub(super) fn observe(
+        &mut self,
+        cx: &mut Context,
+        bookkeeping: &Bookkeeping,
+        at: Origin,
+        event: RaftEvent,
+    ) -> Checked {
+        self.check_bookkeeping(cx, bookkeeping, at, event)?;
         self.note_unreported_entries(at.node, event);
         self.check(cx, at, event)?;
         self.nodes[at.node.index()].advance_configurations();
@@ -421,6 +433,12 @@ impl Raft {
         node.snapshot_index = node.snapshot_index.max(index);
         node.commit_index = node.commit_index.max(index);
         Ok(())
+    }
+
+    /// Returns the voters that a node has last reported.
+    pub(super) fn voters(&self, node: NodeId) -> NodeSet {
+        let configurations = self.nodes[node.index()].configurations;
+        configurations.map_or(NodeSet::EMPTY, |it| it.current.all())
     }
 
     pub(super) fn is_leader(&self, node: NodeId) -> bool {

@@ -92,7 +92,7 @@ impl Raft {
     }
 
     /// Returns the nodes that have not reported an index since their last restart or snapshot.
-    fn unreported(&self, index: Index) -> NodeSet {
+    pub(super) fn unreported(&self, index: Index) -> NodeSet {
         let nodes = NodeId::all(self.nodes.len()).zip(&self.nodes);
         nodes
             .filter(|(_, node)| {
@@ -122,7 +122,7 @@ impl Raft {
                 Decision::Election(_) => {}
             }
         }
-        Ok(())
+        self.settle_matches(cx, time)
     }
 
     fn check_election(&self, cx: &mut Context, claim: &Claim, term: u64) -> Checked {

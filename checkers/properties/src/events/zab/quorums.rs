@@ -15,7 +15,7 @@ use tribunal_histories::{ByNode, NodeId, NodeSet, Role, Voters, Zxid};
 use crate::DiagnosticOnly;
 use crate::events::configurations::Configurations;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness};
-use crate::events::rules::EPOCH_QUORUM;
+use crate::events::rules::{EPOCH_QUORUM, MATCH_BOUNDED};
 use crate::zab::quorum_delivery;
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -51,6 +51,8 @@ enum Kind {
     Epoch,
     PrimaryDelivery,
     FollowerDelivery,
+    /// A primary counts the acknowledgement of this follower.
+    Progress(NodeId),
 }
 
 impl Node {
@@ -83,6 +85,13 @@ impl Node {
                 let new = Voters::joint(outgoing, voters);
                 let configurations = self.configurations.get_or_insert(Configurations::new(new));
                 configurations.report(new, Some(self.supported.into()));
+            }
+            ZabEvent::Progress {
+                epoch,
+                counter,
+                follower,
+            } => {
+                return Some((Zxid { epoch, counter }, Kind::Progress(follower)));
             }
             _ => {}
         }
@@ -133,10 +142,11 @@ impl Quorums {
             .claims
             .pop_front_if(|claim| claim.witness.0.time <= time)
         {
-            if claim.kind == Kind::Epoch {
-                self.check_epoch(cx, &claim)?;
-            } else if cx.events.get("ack") > 0 {
-                self.check_delivery(cx, &claim)?;
+            match claim.kind {
+                Kind::Epoch => self.check_epoch(cx, &claim)?,
+                _ if cx.events.get("ack") == 0 => {}
+                Kind::Progress(follower) => self.check_progress(cx, &claim, follower)?,
+                _ => self.check_delivery(cx, &claim)?,
             }
         }
         Ok(())
@@ -168,6 +178,26 @@ impl Quorums {
             .unless_silent(cx, claim.configurations.voters(), |it| {
                 claim.configurations.has_quorum(supporters.or(it), None)
             })
+            .fail()
+    }
+
+    fn check_progress(&self, cx: &mut Context, claim: &Claim, follower: NodeId) -> Checked {
+        let (at, zxid) = (claim.witness.0, claim.zxid);
+        // Counter 0 needs no transaction, and the primary need not report its own acknowledgements.
+        if zxid.counter == 0 || follower == at.node {
+            return Ok(());
+        }
+        cx.checked(&MATCH_BOUNDED);
+        if self.supporters(claim).contains(follower) {
+            return Ok(());
+        }
+
+        let [primary, name] = [at.node, follower].map(|node| cx.name(node));
+        let sentence =
+            format!("{primary} counted {name} for zxid {zxid}, which {name} has not acknowledged");
+        Problem::violation(&MATCH_BOUNDED, &[at], sentence)
+            .unless_silent(cx, NodeSet::of(follower), |silent| !silent.is_empty())
+            .at(zxid)
             .fail()
     }
 
