@@ -361,7 +361,7 @@ fn etcds_trace_is_checked() {
         (
             &*election(2),
             0,
-            "log-matching, state-machine-safety, total-order, term-bounds: not shown by this trace",
+            "log-matching, state-machine-safety, total-order, term-bounds, match-monotonic, next-above-match, commit-monotonic, commit-matched: not shown by this trace",
         ),
         (&election(1), 1, "violates leader-completeness"),
         (&restart(2, "2 1"), 0, "from 3 nodes"),
