@@ -72,11 +72,26 @@ struct Progress {
     stored: (u64, Position),
     committed: Position,
     snapshot: Option<Position>,
+    installed_snapshots: u64,
     reports_starts: bool,
     tally: NodeTally,
     /// True from the loss of its disk until its next event other than a start.
     is_wiped: bool,
     has_ended: bool,
+}
+
+impl Progress {
+    fn note_snapshot(&mut self, included: Position) {
+        // A node takes its own snapshots of committed entries, or of stored ones if it reports no commits.
+        let has_commits = self.committed != Position::default();
+        let own = if has_commits {
+            self.committed
+        } else {
+            self.stored.1
+        };
+        self.installed_snapshots += u64::from(included > own && Some(included) > self.snapshot);
+        self.snapshot = self.snapshot.max(Some(included));
+    }
 }
 
 impl EventChecker {
@@ -187,9 +202,7 @@ impl EventChecker {
         progress.is_wiped = false;
         match action {
             Some((position, Action::Store(term))) => progress.stored = (term, position),
-            Some((position, Action::Snapshot)) => {
-                progress.snapshot = progress.snapshot.max(Some(position))
-            }
+            Some((position, Action::Snapshot)) => progress.note_snapshot(position),
             Some((position, _)) => progress.committed = progress.committed.max(position),
             None => {}
         }
@@ -503,6 +516,7 @@ impl EventChecker {
             events: cx.events.to_map(),
             checks: cx.checks.to_map(),
             unchecked: cx.unchecked.to_map(),
+            installed_snapshots: nodes.iter().map(|it| it.installed_snapshots).sum(),
             groups: BTreeMap::new(),
             patterns: BTreeMap::new(),
             is_trace: false,

@@ -117,6 +117,9 @@ pub struct EventCoverage {
     /// The number of checks, by the name of the property.
     pub checks: BTreeMap<String, u64>,
     pub unchecked: BTreeMap<SkippedCheck, u64>,
+    /// The number of snapshots that included entries which their node lacked.
+    #[serde(default)]
+    pub installed_snapshots: u64,
     /// The share of each consensus group in these counts, if events name groups.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub groups: BTreeMap<String, Self>,
@@ -145,6 +148,7 @@ impl EventCoverage {
                 .or_default()
                 .add(reported);
         }
+        self.installed_snapshots += run.installed_snapshots;
         add_counts(&mut self.events, &run.events);
         add_counts(&mut self.checks, &run.checks);
         add_counts(&mut self.unchecked, &run.unchecked);

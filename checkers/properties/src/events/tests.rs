@@ -318,3 +318,29 @@ fn abstract_states_ignore_names_and_terms() {
         states([(0, "role 1 leader"), (1, "role 2 leader")])
     );
 }
+
+#[test]
+fn only_a_snapshot_of_entries_that_a_node_lacks_is_installed() {
+    let installed = |events: &[&str]| {
+        let mut reader = reader(EventChecker::default(), 1);
+        for (number, event) in (1..).zip(events) {
+            reader.read_line(0, number, &line(Protocol::Raft, event));
+        }
+        let monitor = reader.finish(|_, _| None);
+        monitor
+            .events()
+            .unwrap()
+            .coverage()
+            .unwrap()
+            .installed_snapshots
+    };
+
+    assert_eq!(
+        installed(&["apply 1 a", "snapshot 1 1", "start", "snapshot 1 1"]),
+        0
+    );
+    assert_eq!(
+        installed(&["apply 1 a", "snapshot 9 1", "start", "snapshot 9 1"]),
+        1
+    );
+}
