@@ -211,7 +211,7 @@ impl Bookkeeping {
         match (before.membership, now.match_index) {
             _ if now.match_index >= before.match_index => cx.checked(&MATCH_MONOTONIC),
             (Membership::Removed, _) | (Membership::Connected, 0) => {}
-            (Membership::Unknown, 0) => cx.unchecked.count(SkippedCheck::ResetMatches),
+            (Membership::Unknown, 0) => cx.unchecked.count(SkippedCheck::ResetProgress),
             _ => {
                 let sentence = format!(
                     "{} lowered its match index for {} from {} to {}",
@@ -263,7 +263,7 @@ impl Bookkeeping {
 
         // A file may give the wiped node another name than its leader does.
         if cx.cluster_size.is_none() && !self.wiped.is_empty() {
-            cx.unchecked.count(SkippedCheck::UnmatchedWipes);
+            cx.unchecked.count(SkippedCheck::ResetProgress);
             return Ok(());
         }
         Err(doubt.0)

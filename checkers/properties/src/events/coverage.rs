@@ -44,10 +44,8 @@ pub enum SkippedCheck {
     LowerAcceptances,
     /// A node did not apply entry 0 after a snapshot at 0, which may or may not include that entry.
     SkippedEntryZero,
-    /// A leader reset the match index of a follower that is no known voter, so it may have removed and added it.
-    ResetMatches,
-    /// A leader went back for a follower, and a node of another name lost its disk. Both may be the same node.
-    UnmatchedWipes,
+    /// A leader went back for a follower that it may have removed and added, or that may have lost its disk.
+    ResetProgress,
 }
 
 impl SkippedCheck {
@@ -72,8 +70,7 @@ impl SkippedCheck {
             ],
             Self::UnreportedLeaderLogs => &["leader-completeness"],
             Self::UnorderedBallots => &["promise-kept", "shows-safe-at"],
-            Self::ResetMatches => &["match-monotonic"],
-            Self::UnmatchedWipes => &["match-monotonic", "next-above-match"],
+            Self::ResetProgress => &["match-monotonic", "next-above-match"],
             Self::OwnQuorums => &[
                 "election-quorum",
                 "commit-quorum",

@@ -166,11 +166,11 @@ fn assumptions_are_listed_in_every_order() {
         ([committed, r#"configuration ["n1","n2"] 2"#], None),
         (
             ["progress 1 n2 4, progress 1 n2 0", "term 1"],
-            Some(SkippedCheck::ResetMatches),
+            Some(SkippedCheck::ResetProgress),
         ),
         (
             ["progress 1 b 4, progress 1 b 2", "term 1, start true"],
-            Some(SkippedCheck::UnmatchedWipes),
+            Some(SkippedCheck::ResetProgress),
         ),
         (
             ["progress 1 n2 4, progress 1 n2 2", "term 1, start true"],

@@ -252,13 +252,9 @@ fn skipped(why: SkippedCheck, count: u64) -> String {
             "run",
             "in which quorums were not counted, because `quorum` was not a majority",
         ),
-        SkippedCheck::ResetMatches => (
+        SkippedCheck::ResetProgress => (
             "reset",
-            "of a match index to 0, which a removal of the follower could explain: report `configuration`, unless it has no vote",
-        ),
-        SkippedCheck::UnmatchedWipes => (
-            "run",
-            "in which an index fell for one node, and another lost its disk: if they are the same, name its file as `follower` does",
+            "of a follower's indexes, which its removal or the loss of its disk could explain: for a voter, report `configuration`, and name its file as `follower` does",
         ),
         SkippedCheck::UndumpedNodes => (
             "node",
