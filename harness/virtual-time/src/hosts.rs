@@ -97,6 +97,8 @@ pub(crate) enum Order {
     },
     Cut(Vec<(Host, Host)>),
     Reset(Host, Host),
+    BackOff(bool),
+    PowerOff(Host, Vec<Host>),
     Disturb(Lateness),
     Duplicate(u32),
     SetClock {
@@ -209,6 +211,25 @@ pub fn reset(one: Host, other: Host) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::NotConnected => Ok(false),
         result => result.map(|()| true),
     }
+}
+
+/// Sets whether a connection waits for its next retransmission after a cut, as on Linux. Otherwise, it continues at once.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn back_off(is_on: bool) -> io::Result<()> {
+    order(&Order::BackOff(is_on))
+}
+
+/// Makes a host silent towards its `peers`, until a process is next [placed](place) on it. If its processes are now
+/// killed, the peers keep half-open connections.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn power_off(host: Host, peers: impl IntoIterator<Item = Host>) -> io::Result<()> {
+    order(&Order::PowerOff(host, peers.into_iter().collect()))
 }
 
 /// Delays packets between hosts from now on.

@@ -24,7 +24,7 @@ use crate::Time;
 use crate::interference::Interference;
 use crate::platform::pinned::Pinned;
 use crate::world::copies::{self, Experiment};
-use crate::world::{as_scripted, feedback, is_warm, keep_script, workload_options};
+use crate::world::{Machines, as_scripted, feedback, is_warm, keep_script, workload_options};
 
 /// Makes and judges a run. Its world is kept for a closer look at the run.
 pub(super) fn run_from(
@@ -106,7 +106,7 @@ fn run_workload(plan: &Plan, mut cluster: Cluster, stop: &dyn Fn() -> bool) -> (
         &driven,
         plan.options.concurrency,
         &cluster.steering,
-        false,
+        Machines::default(),
     );
     if plan.world.is_stepped() {
         // The program may still do something by itself.

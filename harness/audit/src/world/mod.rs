@@ -66,8 +66,8 @@ use replay::replay_command;
 pub use replay::{Likeness, replay, replay_with, timeline};
 pub(crate) use rounds::is_steered;
 pub(crate) use script::{
-    add_scripted_faults, as_scripted, given_script, is_script_due, keep_script, scripted_hit,
-    scripted_holds, wait_limit_us,
+    Machines, add_scripted_faults, as_scripted, given_script, is_script_due, keep_script,
+    scripted_hit, scripted_holds, wait_limit_us,
 };
 use script::{read_script, take_script};
 pub(crate) use spool::Spool;

@@ -366,6 +366,13 @@ pub(crate) fn as_scripted(time: Time, mut options: Options) -> Options {
     }
 }
 
+/// The behaviour of a run's machines, which its [`Script`] keeps.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Machines {
+    pub(crate) starts_synced: bool,
+    pub(crate) has_tcp_timers: bool,
+}
+
 /// Writes the script of a run to its folder, if the run is in a world.
 pub(crate) fn keep_script(
     time: Time,
@@ -374,12 +381,13 @@ pub(crate) fn keep_script(
     driven: &Driven,
     concurrency: usize,
     steering: &Steering,
-    starts_synced: bool,
+    machines: Machines,
 ) {
     if time == Time::Virtual {
         let warm_up = steering.warm_up;
         let mut script = Script {
-            starts_synced,
+            starts_synced: machines.starts_synced,
+            has_tcp_timers: machines.has_tcp_timers,
             warm_up,
             clients: given_script(time).and_then(|it| it.clients),
             ..script_of(log, driven, concurrency)

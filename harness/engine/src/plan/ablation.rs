@@ -27,6 +27,10 @@ pub enum Technique {
     ReadBack,
     /// A crashed node restarts in a bare majority
     BareMajority,
+    /// Threads are held at locks
+    Locks,
+    /// Connections back off in a partition, and stay half-open after a power failure
+    TcpTimers,
     /// The profile `chains`
     Chains,
     /// The profile `recoveries`

@@ -41,6 +41,10 @@ pub struct Script {
     /// True if the files of the first start are synced before anything else happens.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_synced: bool,
+    /// True if connections back off in a partition, and stay half-open after a power failure. Scripts of earlier releases
+    /// need them to continue, or to close, at once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_tcp_timers: bool,
     /// The end of the warm-up, if the run had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warm_up: Option<WarmUpEnd>,

@@ -26,6 +26,8 @@ impl Stream {
     pub const RARE_WORK: Self = Self(Domain::Disk, u64::MAX, 1);
     pub const PREEMPTION: Self = Self(Domain::Order, u64::MAX, 0);
     pub const PROCESSORS: Self = Self(Domain::Order, u64::MAX, 1);
+    pub const DRIFT: Self = Self(Domain::Order, u64::MAX, 2);
+    pub const BACKOFF: Self = Self(Domain::Order, u64::MAX, 3);
     pub const TEST_COMMANDS: Self = Self(Domain::Generator, u64::MAX, 0);
     pub const EXCERPT: Self = Self(Domain::Generator, u64::MAX, 20);
     pub const SHORT_ROTATION: Self = Self(Domain::Generator, u64::MAX, 30);

@@ -155,6 +155,12 @@ pub trait Kill {
     /// Kills the node's processes at once. Its files remain.
     fn kill(&mut self, node: NodeId);
 
+    /// Kills the node's processes as a power failure does, without telling the other nodes.
+    #[doc(hidden)]
+    fn power_off(&mut self, node: NodeId) {
+        self.kill(node);
+    }
+
     /// Starts the node again.
     fn restart(&mut self, node: NodeId);
 }

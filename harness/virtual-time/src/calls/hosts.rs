@@ -34,6 +34,7 @@ impl Supervisor {
             Order::Place { process, host } => {
                 self.processes.get_mut(&process).ok_or(Errno::ESRCH)?.host = host;
                 self.journal_stderr(process, process);
+                self.kernel.power_on(host);
             }
             Order::GiveAddress { host, address } => {
                 self.kernel.network.give_address(host, address);
@@ -45,6 +46,8 @@ impl Supervisor {
             Order::Log(text) => log!(self, Nemesis, "{}", text.trim_end()),
             Order::Cut(links) => self.kernel.cut(links),
             Order::Reset(one, other) => self.kernel.reset_between(one, other)?,
+            Order::BackOff(is_on) => self.kernel.set_backoff(is_on),
+            Order::PowerOff(host, peers) => self.kernel.power_off(host, peers),
             Order::Disturb(lateness) => self.kernel.network.disturb(lateness),
             Order::Duplicate(ppm) => self.kernel.network.duplicated_ppm = ppm,
             Order::SetClock {

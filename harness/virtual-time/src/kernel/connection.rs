@@ -183,7 +183,9 @@ impl Kernel {
                 stream.ended |= reading;
                 let (ends, peer) = (writing && !stream.finished, stream.peer);
                 stream.finished |= writing;
-                if ends {
+                if ends && stream.half_open_since.is_some() {
+                    self.travel(id, Packet::Reset, self.now + 1);
+                } else if ends {
                     self.send(id, Packet::End);
                 }
                 if let Some(peer) = peer.filter(|_| reading && !is_internet) {

@@ -20,7 +20,9 @@ mod object_id;
 mod packet;
 mod pipe;
 mod ports;
+mod power;
 pub(crate) mod ready;
+mod retransmission;
 mod semaphores;
 mod socket;
 mod stream;
@@ -134,6 +136,8 @@ enum Event {
     Datagram(datagram::InTransit),
     /// A connection may have timed out.
     Timeout(ObjectId),
+    /// The packets that a cut has held back for this receiver are sent again.
+    Retransmission(ObjectId),
     Expires(ObjectId),
     Alarm(AlarmId),
 }
@@ -151,6 +155,7 @@ pub(crate) struct Kernel {
     pipes: BTreeMap<PipeId, pipe::Pipe>,
     latencies: KeyedRng,
     pub(crate) network: Network,
+    retransmissions: retransmission::Retransmissions,
     pub(crate) journal: Journal,
     pub(crate) clocks: Clocks,
     pub(crate) semaphores: semaphores::Semaphores,
@@ -171,6 +176,7 @@ impl Kernel {
             pipes: BTreeMap::new(),
             latencies: KeyedRng::new(seed, draw::Domain::Latency),
             network: Network::default(),
+            retransmissions: retransmission::Retransmissions::default(),
             journal: Journal::default(),
             clocks: Clocks::default(),
             semaphores: semaphores::Semaphores::default(),
@@ -455,6 +461,7 @@ impl Kernel {
                 Event::Arrives { at, packet } => self.carry(at, packet),
                 Event::Datagram(datagram) => self.deliver(datagram),
                 Event::Timeout(connection) => self.check_timeouts(connection),
+                Event::Retransmission(receiver) => self.retransmit(receiver),
                 Event::Expires(timer) => self.expire(timer),
                 Event::Alarm(alarm) => alarms.push(alarm),
             }

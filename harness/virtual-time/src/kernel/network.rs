@@ -1,7 +1,7 @@
 //! Hosts, and what happens to the packets between them.
 //!
 //! For example, a test program has put process 5 on host 1 and process 9 on host 2, and cuts the link from 1 to 2. What
-//! 5 sends is held back until the cut is healed, and then arrives in order, as with TCP. What 9 sends arrives as usual.
+//! 5 sends is [held back](super::retransmission) until the cut is healed, and then arrives in order. What 9 sends arrives as usual.
 //! Nothing ever goes wrong between processes that were not put on a host.
 //!
 //! All hosts share the ports of one machine, unless they have addresses. Then 10.0.0.1 and 10.0.0.2 can both listen at
@@ -12,15 +12,16 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use nix::errno::Errno;
 
+use super::power::PowerFailure;
 use super::{Address, Kernel, Link, ObjectId, Packet, Time};
 use crate::draw::KeyedRng;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
 
 /// The host that sends, and the host that receives.
-type LinkEnds = (Host, Host);
+pub(super) type LinkEnds = (Host, Host);
 
 /// How long TCP waits before it sends a lost packet again: the shortest time that Linux waits.
-const SENT_AGAIN: Time = 200_000_000;
+pub(super) const SENT_AGAIN: Time = 200_000_000;
 
 /// The longest delay of a packet that would be overtaken by others. Within a connection, the others wait for it.
 const OVERTAKEN: Time = 20_000_000;
@@ -39,8 +40,7 @@ pub(crate) struct Network {
     lateness: Lateness,
     /// How many of a million datagrams arrive twice.
     pub(crate) duplicated_ppm: u32,
-    /// What has arrived over links that are cut, in order, with the object that it is for.
-    held: Vec<(LinkEnds, ObjectId, Packet)>,
+    pub(super) power_failures: BTreeMap<Host, PowerFailure>,
     traffic: BTreeMap<LinkEnds, LinkTraffic>,
 }
 
@@ -73,17 +73,32 @@ impl Network {
         }
     }
 
+    /// Returns whether a link is cut, or one of its hosts has no power.
     pub(super) fn is_cut(&self, link: LinkEnds) -> bool {
-        self.cuts.contains_key(&link)
+        self.cuts.contains_key(&link) || self.without_power_since(link).is_some()
     }
 
     /// Returns since when one direction between two hosts has been cut.
     pub(super) fn cut_since(&self, one: Host, other: Host) -> Option<Time> {
         let links = [(one, other), (other, one)];
-        links
-            .iter()
-            .filter_map(|link| self.cuts.get(link).copied())
-            .min()
+        let cuts = links.iter().filter_map(|link| self.cuts.get(link).copied());
+        cuts.chain(self.without_power_since((one, other))).min()
+    }
+
+    fn without_power_since(&self, (one, other): LinkEnds) -> Option<Time> {
+        let since = |host, peer| {
+            let failure = self.power_failures.get(&host)?;
+            failure.peers.contains(&peer).then_some(failure.since)
+        };
+        since(one, other).into_iter().chain(since(other, one)).min()
+    }
+
+    /// Returns the host that a request to connect reaches if nobody listens.
+    fn host_at(&self, from: Host, address: &Address) -> Option<Host> {
+        let (host, (_, port)) = (self.ports_at(from, address)?, address.ip_and_port()?);
+        let mut failures = self.power_failures.iter();
+        let owner = failures.find(|(_, it)| host == NOWHERE && it.ports.contains(&port));
+        Some(owner.map_or(host, |it| *it.0))
     }
 
     /// Returns the host whose ports a host uses: itself or, if it has no address, [`NOWHERE`].
@@ -196,20 +211,11 @@ fn is_loopback(ip: IpAddr) -> bool {
 }
 
 impl Kernel {
-    /// Cuts exactly these links from now on. What other links had held back arrives.
+    /// Cuts exactly these links from now on, and heals the others.
     pub(crate) fn cut(&mut self, links: impl IntoIterator<Item = LinkEnds>) {
         let since = |link| self.network.cuts.get(&link).copied().unwrap_or(self.now);
         self.network.cuts = links.into_iter().map(|link| (link, since(link))).collect();
-        let (cuts, held) = (&self.network.cuts, &mut self.network.held);
-        let free: Vec<_> = held
-            .extract_if(.., |(link, ..)| !cuts.contains_key(link))
-            .collect();
-        for (_, id, packet) in free {
-            self.arrive(id, packet);
-        }
-        for id in self.objects.keys().copied().collect::<Vec<_>>() {
-            self.check_timeouts(id);
-        }
+        self.resume_connections();
     }
 
     /// Resets the established TCP connections between two hosts. Both ends notice that at once, even across a cut.
@@ -242,16 +248,18 @@ impl Kernel {
     /// Delivers a packet to an object, unless a cut holds it back.
     pub(super) fn carry(&mut self, id: ObjectId, packet: Packet) {
         let link = self.link_of(id, &packet);
-        let is_cut = self.network.is_cut(link);
-        if is_cut {
+        if self.network.is_cut(link) || self.retransmissions.is_stalled(id) {
             if let Packet::Bytes(_, ticket) = packet {
                 self.journal.blocked(ticket);
             }
-            self.network.count(link, |traffic| traffic.held += 1);
-            self.network.held.push((link, id, packet));
+            if self.network.cuts.contains_key(&link) {
+                self.network.count(link, |traffic| traffic.held += 1);
+            }
+            self.retransmissions.hold(link, id, packet, self.now);
             self.check_timeouts(id);
             return;
         }
+
         self.network.count(link, |traffic| traffic.passed += 1);
         self.arrive(id, packet);
     }
@@ -268,7 +276,7 @@ impl Kernel {
                 let listener = self.listener_for(id);
                 let to = match listener {
                     Some(listener) => Some(self.host_of(listener)),
-                    None => self.network.ports_at(own, &stream.other),
+                    None => self.network.host_at(own, &stream.other),
                 };
                 (own, to.unwrap_or(NOWHERE))
             }

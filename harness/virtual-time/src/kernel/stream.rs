@@ -61,6 +61,8 @@ pub(crate) struct Stream {
     pub(super) last_progress: Time,
     /// When the [timeouts](super::timeouts) are checked next.
     pub(super) next_check: Time,
+    /// When the other side [lost power](super::power), until a reset is on its way.
+    pub(super) half_open_since: Option<Time>,
 }
 
 impl Stream {
@@ -83,6 +85,7 @@ impl Stream {
             last_heard: now,
             last_progress: now,
             next_check: NEVER,
+            half_open_since: None,
         }
     }
 

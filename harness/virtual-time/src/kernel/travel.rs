@@ -141,8 +141,9 @@ impl Kernel {
                 stream.link = Link::Refused;
                 self.set_error(id, Errno::ECONNREFUSED);
             }
-            // Bytes that were in flight when the connection was reset are lost.
-            Packet::Bytes(..) if stream.link == Link::Reset => {}
+            // Packets that were in flight when the connection was reset are lost. So is the end of the stream, which
+            // would make it look complete.
+            Packet::Bytes(..) | Packet::End if stream.link == Link::Reset => {}
             Packet::Bytes(bytes, ticket) => {
                 stream.incoming.extend(bytes);
                 self.journal.arrived(ticket, now);

@@ -18,7 +18,7 @@ use crate::server::earlier_faults;
 use crate::server::ended_run::EndedRun;
 use crate::server::hang::Stalls;
 use crate::server::plan::Technique;
-use crate::world::keep_script;
+use crate::world::{Machines, keep_script};
 
 impl Cluster {
     /// Saves the faults and the script of the run, from which it can be repeated and shrunk.
@@ -37,7 +37,10 @@ impl Cluster {
             driven,
             plan.threads(),
             &self.steering,
-            self.nodes.starts_synced(),
+            Machines {
+                starts_synced: self.nodes.starts_synced(),
+                has_tcp_timers: self.run.has_tcp_timers,
+            },
         );
     }
 

@@ -14,6 +14,7 @@ use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
 use tribunal_histories::{Kind, NodeSet, Value};
+use tribunal_virtual_time::hosts;
 
 use super::Cluster;
 use super::clients::commands::declare_commands;
@@ -24,10 +25,10 @@ use crate::Time;
 use crate::config::group::Group;
 use crate::server::ended_run::EndedRun;
 use crate::server::failure::{failed, failed_with_log};
-use crate::server::plan::Plan;
+use crate::server::plan::{Plan, Technique};
 use crate::server::violations::Phase;
-use crate::world::begin_test;
 use crate::world::copies::{self, Experiment};
+use crate::world::{begin_test, given_script};
 
 /// The time between two attempts of the setup.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -165,6 +166,13 @@ impl Cluster {
             self.triggers = self
                 .run
                 .supervisor_result(CallTriggers::begin(self.run.profile.timing));
+            self.run.has_tcp_timers = given_script(Time::Virtual).map_or_else(
+                || self.run.plan.search.uses(Technique::TcpTimers),
+                |it| it.has_tcp_timers,
+            );
+            self.run.supervisor_result(hosts::back_off(
+                self.run.has_tcp_timers && self.run.profile.backs_off,
+            ));
             self.run.has_overlap = self.run.profile.has_overlap;
             if self.run.has_overlap {
                 self.steering.feedback.branches_until = self.run.profile.time_limit_us;

@@ -14,6 +14,7 @@ use tribunal_engine::run::system::{
 };
 use tribunal_engine::util::log;
 use tribunal_histories::{NodeId, SortedMap};
+use tribunal_virtual_time::hosts::back_off;
 use tribunal_virtual_time::nodes::retime;
 
 use super::Cluster;
@@ -179,7 +180,10 @@ impl SystemUnderTest for Cluster {
         if let Some(seed) = self.run.supervisor_result(steered).flatten() {
             self.steering.count_recorded(self.run.log.events());
             self.nodes.choose_installation(&mut self.run, seed);
-            self.run.profile.timing = self.run.plan.profile(seed).timing;
+            let profile = self.run.plan.profile(seed);
+            self.run.profile.timing = profile.timing;
+            self.run
+                .supervisor_result(back_off(self.run.has_tcp_timers && profile.backs_off));
             tracing::debug!(target: log::NEMESIS, "{:?}", self.run.profile.timing);
             self.run.supervisor_result(retime(self.run.profile.timing));
         }
@@ -230,6 +234,10 @@ impl SystemUnderTest for Cluster {
 impl Kill for Cluster {
     fn kill(&mut self, node: NodeId) {
         self.nodes.kill(&mut self.run, node);
+    }
+
+    fn power_off(&mut self, node: NodeId) {
+        self.nodes.power_off(&mut self.run, node);
     }
 
     fn restart(&mut self, node: NodeId) {

@@ -88,8 +88,9 @@ impl CallTriggers {
             .try_for_each(nodes::arm)
     }
 
-    /// Removes all triggers that have not fired.
+    /// Removes all triggers that have not fired, and ends the delays that faults have left behind.
     pub(super) fn disarm(&self) -> io::Result<()> {
+        hosts::back_off(false)?;
         nodes::calm()
     }
 }

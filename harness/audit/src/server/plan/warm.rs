@@ -21,11 +21,12 @@ impl Plan {
             && self.search.uses(Technique::WarmUp)
     }
 
-    /// Returns the profile with which this process's run begins. A warm-up has the speed of a sequential run.
+    /// Returns the profile with which this process's run begins. A warm-up has the speed of a sequential run,
+    /// and no backoff, which would distort its measurements.
     pub(crate) fn initial_profile(&self, seed: u64) -> RunProfile {
         let mut profile = self.profile(seed);
         if is_warm() {
-            profile.timing = self.profile(0).timing;
+            (profile.timing, profile.backs_off) = (self.profile(0).timing, false);
         }
         profile
     }

@@ -18,7 +18,7 @@
 //!   at 1.500000 final [0,"read","x",null]
 //! ```
 //!
-//! Version 3 adds `faults`, `damage`, `groups` and `sync`, and version 4 `must-reach`. A file has the lowest version
+//! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has the lowest version
 //! that its entries need.
 
 use std::fs::{self, File};
@@ -32,6 +32,7 @@ use serde_json::json;
 use tribunal_histories::History;
 
 use super::{Injected, Needs, Regression};
+use crate::plan::nemesis::{DiskLoss, Fault};
 use crate::plan::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
 
@@ -41,7 +42,7 @@ const HEADER: &str = "# Failures that tests have found. They run first. Commit t
 
 /// The start of the line with the format version. It is a comment, so that the first release can read version 1.
 const VERSION_PREFIX: &str = "# format version ";
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
 
 /// The lines that Git puts around the sides of a merge conflict.
 const CONFLICT_MARKERS: [&str; 4] = ["<<<<<<<", "|||||||", "=======", ">>>>>>>"];
@@ -203,16 +204,33 @@ fn parse_event(text: &str, script: &mut Script) -> Result<()> {
             ensure!(at_us == 0, "`sync` must be at time 0");
             script.starts_synced = true;
         }
+        ("tcp-timers", _) => {
+            ensure!(at_us == 0, "`tcp-timers` must be at time 0");
+            script.has_tcp_timers = true;
+        }
         ("heal", _) => script.healed_us = at_us,
-        _ => bail!("expected call, final, fault, trigger, sync, warm or heal after the time"),
+        _ => bail!(
+            "expected call, final, fault, trigger, sync, tcp-timers, warm or heal after the time"
+        ),
     }
     Ok(())
+}
+
+/// Returns whether the timers of TCP can make a difference to a script.
+fn needs_tcp_timers(script: &Script) -> bool {
+    let silences = |fault: &Fault| match fault {
+        Fault::Kill { loss, .. } => *loss != DiskLoss::Nothing,
+        _ => matches!(fault, Fault::Partition(_)),
+    };
+    script.has_tcp_timers && script.faults.iter().any(|it| silences(&it.1))
 }
 
 /// Returns the lowest format version that can hold an entry.
 fn version_of(entry: &Regression) -> u32 {
     let starts_synced = entry.script.as_ref().is_some_and(|it| it.starts_synced);
-    if entry.must_reach {
+    if entry.script.as_ref().is_some_and(needs_tcp_timers) {
+        5
+    } else if entry.must_reach {
         4
     } else if starts_synced
         || entry.faults.is_some()
@@ -278,6 +296,9 @@ fn events(script: &Script, history: &History) -> Vec<(u64, String)> {
     let mut events = Vec::new();
     if script.starts_synced {
         events.push((0, "sync".to_owned()));
+    }
+    if needs_tcp_timers(script) {
+        events.push((0, "tcp-timers".to_owned()));
     }
     for hold in &script.holds {
         let event = held

@@ -41,6 +41,24 @@ fn an_entry_survives_writing_and_editors() {
 }
 
 #[test]
+fn only_new_entries_with_a_partition_or_a_power_failure_have_tcp_timers() {
+    let stored_again = |text: &str| {
+        let mut entry = entry(text);
+        let had_timers =
+            std::mem::replace(&mut entry.script.as_mut().unwrap().has_tcp_timers, true);
+        assert!(!had_timers);
+        file::render(&entry, &History::default())
+    };
+
+    let text = stored_again(ENTRY);
+    assert!(text.starts_with("# format version 5\n"), "{text}");
+    assert!(entry(&text).script.unwrap().has_tcp_timers);
+
+    let text = stored_again(&ENTRY.replace("All", "Nothing"));
+    assert!(text.starts_with("# format version 2\n"), "{text}");
+}
+
+#[test]
 fn a_damaged_entry_is_refused_with_its_line() {
     for line in [
         "accepted",

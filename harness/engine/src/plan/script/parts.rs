@@ -194,6 +194,7 @@ impl Script {
             wait_us: self.wait_us,
             healed_us: self.healed_us,
             starts_synced: self.starts_synced,
+            has_tcp_timers: self.has_tcp_timers,
             warm_up: self.warm_up,
             clients: self.clients,
             ..Self::default()

@@ -56,6 +56,8 @@ pub(crate) struct RunContext {
     pub(super) is_copy: bool,
     /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
+    /// True if connections back off in a partition, and stay half-open after a power failure.
+    pub(super) has_tcp_timers: bool,
 
     pub(super) log: RunLog,
     pub(super) error_details: Details,
@@ -181,6 +183,7 @@ impl RunContext {
             is_scripted: false,
             is_copy: false,
             is_over: Arc::default(),
+            has_tcp_timers: false,
             log: RunLog::new(false),
             recovery: new_record(plan),
             waiting: Waiting::default(),

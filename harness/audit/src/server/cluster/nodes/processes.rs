@@ -2,14 +2,30 @@
 
 use rustix::process::Signal;
 use tribunal_histories::NodeId;
+use tribunal_virtual_time::hosts;
 
 use super::{BootstrapState, Nodes};
+use crate::platform::hosts::host_of_node;
 use crate::server::cluster::context::RunContext;
 
 impl Nodes {
     pub(crate) fn kill(&mut self, run: &mut RunContext, node: NodeId) {
         // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
         self.poll(run);
+        self.kill_now(run, node);
+    }
+
+    /// Kills a node whose machine loses power. Its clients notice that at once, so that the load goes on.
+    pub(crate) fn power_off(&mut self, run: &mut RunContext, node: NodeId) {
+        self.poll(run);
+        if run.has_tcp_timers {
+            let peers = self.ids().filter(|it| *it != node).map(host_of_node);
+            run.supervisor_result(hosts::power_off(host_of_node(node), peers));
+        }
+        self.kill_now(run, node);
+    }
+
+    fn kill_now(&mut self, run: &mut RunContext, node: NodeId) {
         self.disks.note_open_files(run, node);
         self.servers[node.index()].kill();
         self.ended_count += 1;

@@ -115,8 +115,10 @@ impl Package for Kills {
             return Some(());
         };
 
-        nodes.iter().for_each(|node| processes.kill(*node));
-        if *loss != DiskLoss::Nothing {
+        if *loss == DiskLoss::Nothing {
+            nodes.iter().for_each(|node| processes.kill(*node));
+        } else {
+            nodes.iter().for_each(|node| processes.power_off(*node));
             let disks = system.as_damage()?;
             nodes.iter().for_each(|node| disks.lose(*node, *loss));
         }
