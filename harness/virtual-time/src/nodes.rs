@@ -257,7 +257,7 @@ pub struct Hit {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NodeOrder {
     Add(Node),
-    Boot(Host),
+    Boot(Host, u32),
     Begin(Timing, i32),
     Retime(Timing),
     DelayBranches(Duration),
@@ -287,9 +287,10 @@ pub fn add(node: Node) -> io::Result<()> {
 }
 
 /// Boots a host that has no processes, which gives it its own boot ID and monotonic clock. At its first boot, it has been
-/// running for up to a day. After a later one, its monotonic clock starts over.
-pub fn boot(host: Host) -> io::Result<()> {
-    order(NodeOrder::Boot(host))
+/// running for up to a day. After a later one, its monotonic clock starts over. That clock and the host's timeouts run at
+/// `rate_ppm` millionths of the true speed.
+pub fn boot(host: Host, rate_ppm: u32) -> io::Result<()> {
+    order(NodeOrder::Boot(host, rate_ppm))
 }
 
 /// Begins to delay threads. Each [`Hit`] is written as a line of JSON to `hits`, which is the descriptor of a pipe.

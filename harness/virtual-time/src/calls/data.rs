@@ -322,7 +322,7 @@ impl Supervisor {
         if call.again.is_some_and(|until| until <= now) {
             return Err(Errno::EAGAIN);
         }
-        let until = now.saturating_add(timeout.unwrap_or(NEVER));
+        let until = self.after(call, timeout.unwrap_or(NEVER));
         self.wait_until(call, Awaited::Objects(vec![id]), |_| Ok(until))
     }
 

@@ -24,6 +24,18 @@ pub(crate) enum Timeout {
     Timeval(Ptr<Timeval>),
 }
 
+impl Timeout {
+    fn duration(self) -> Result<Time, Errno> {
+        match self {
+            Self::Milliseconds(count) => {
+                Ok(u64::try_from(count).map_or(NEVER, |it| it * 1_000_000))
+            }
+            Self::Timespec(at) => at.read_optional()?.map_or(Ok(NEVER), Timespec::to_time),
+            Self::Timeval(at) => at.read_optional()?.map_or(Ok(NEVER), Timeval::to_time),
+        }
+    }
+}
+
 /// Fails if no timer or sleep may use a clock.
 pub(super) fn check_can_wait_on(clock_id: i32) -> Result<(), Errno> {
     match clock_id {
@@ -96,12 +108,14 @@ impl Supervisor {
         if let Some(until) = call.again {
             return Ok(until);
         }
-        let duration = match timeout {
-            Timeout::Milliseconds(count) => u64::try_from(count).map_or(NEVER, |it| it * 1_000_000),
-            Timeout::Timespec(at) => at.read_optional()?.map_or(Ok(NEVER), Timespec::to_time)?,
-            Timeout::Timeval(at) => at.read_optional()?.map_or(Ok(NEVER), Timeval::to_time)?,
-        };
-        Ok(self.kernel.now.saturating_add(duration))
+        Ok(self.after(call, timeout.duration()?))
+    }
+
+    /// Returns the time of the world at which a duration has passed for the caller.
+    pub(super) fn after(&self, call: &Call, duration: Time) -> Time {
+        self.kernel
+            .clocks
+            .after(self.host_of(call), self.kernel.now, duration)
     }
 
     /// Sets where [`write_time_left`](Self::write_time_left) writes to during this call.
@@ -116,7 +130,11 @@ impl Supervisor {
         let Some(until) = call.again.filter(|until| *until != NEVER) else {
             return;
         };
-        let left = until.saturating_sub(self.kernel.now);
+        let shown = self
+            .kernel
+            .clocks
+            .read(Clock::Uptime(self.host_of(call)), until);
+        let left = shown.saturating_sub(self.uptime(call));
         // Linux, too, ignores a timeout that it cannot write.
         let _ = match self.threads.get(&call.thread).and_then(|it| it.remainder) {
             Some(Timeout::Timespec(at)) => at.write_optional(Timespec::new(left)),
@@ -210,10 +228,9 @@ pub(super) fn nanosleep(
     }
 
     supervisor.set_remainder(call, Timeout::Timespec(remainder));
-    let now = supervisor.kernel.now;
-    let until = supervisor.expiry(call, Timeout::Timespec(duration))?;
-    let shortest = supervisor.shortest_sleep(call, until - now);
-    supervisor.sleep(call, until.max(now + shortest))
+    let wanted = Timeout::Timespec(duration).duration()?;
+    let shortest = supervisor.shortest_sleep(call, wanted);
+    supervisor.sleep(call, supervisor.after(call, wanted.max(shortest)))
 }
 
 pub(super) fn clock_nanosleep(

@@ -1,4 +1,4 @@
-//! The clocks of hosts: the date, which may be wrong, and the time since the host booted.
+//! The clocks of hosts: the date, which may be wrong, and the time since the host booted, which may drift.
 //!
 //! For example, at second 10 a date is set 5 s ahead, and runs twice as fast from then on. At second 13 it shows 21,
 //! so it is 8 s ahead. A thread that waits until it shows 25 wakes at second 15.
@@ -127,8 +127,28 @@ impl Clocks {
         course.shown.abs_diff(before) >= SMALLEST_JUMP
     }
 
+    /// Returns the time of the world at which a duration has passed on a host's monotonic clock.
+    pub(crate) fn after(&self, host: Host, now: Time, duration: Time) -> Time {
+        let course = self.course(Clock::Uptime(host));
+        Course {
+            since: now,
+            shown: 0,
+            ..course
+        }
+        .when(duration)
+    }
+
+    /// Keeps a slow monotonic clock from going back. A program has read it at the true rate during a turn.
+    pub(crate) fn end_turn(&mut self, host: Host, began: Time, now: Time) {
+        if let Some(Boot { uptime, .. }) = self.boots.get_mut(&host)
+            && uptime.rate_ppm < TRUE_RATE_PPM
+        {
+            (uptime.shown, uptime.since) = (uptime.read(began) + (now - began), now);
+        }
+    }
+
     /// Gives a host a new boot ID and uptime.
-    pub(crate) fn boot(&mut self, host: Host, now: Time, draws: KeyedRng) {
+    pub(crate) fn boot(&mut self, host: Host, now: Time, rate_ppm: u32, draws: KeyedRng) {
         let key = BOOT_KEY + u64::from(host);
         let (number, uptime) = match self.boots.get(&host) {
             Some(earlier) => (earlier.number + 1, BOOT_DURATION),
@@ -137,7 +157,10 @@ impl Clocks {
         let boot = Boot {
             number,
             id: draws.bytes(16, key, number),
-            uptime: Course::steady(now, uptime),
+            uptime: Course {
+                rate_ppm,
+                ..Course::steady(now, uptime)
+            },
         };
         self.boots.insert(host, boot);
     }
@@ -151,6 +174,19 @@ impl Clocks {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_slow_monotonic_clock_delays_timeouts_and_never_goes_back() {
+        let (mut clocks, uptime) = (Clocks::default(), Clock::Uptime(1));
+        clocks.boot(1, 0, 800_000, KeyedRng::new(0, crate::draw::Domain::Random));
+        let start = clocks.read(uptime, 0);
+        assert_eq!(clocks.read(uptime, 10 * SECOND), start + 8 * SECOND);
+        assert_eq!(clocks.after(1, SECOND, 8 * SECOND), 11 * SECOND);
+        assert_eq!(clocks.after(2, SECOND, 8 * SECOND), 9 * SECOND);
+
+        clocks.end_turn(1, 0, 1000);
+        assert_eq!(clocks.read(uptime, 1000), start + 1000);
+    }
 
     #[test]
     fn a_date_is_ahead_by_its_jump_and_what_it_gained_since() {

@@ -47,7 +47,12 @@ impl Supervisor {
 
     /// Takes over what the running thread has done without a call. It may have read the clock, which takes time.
     pub(super) fn end_turn(&mut self) {
-        self.kernel.now = self.kernel.now.max(self.clock.get());
+        let (began, now) = (self.kernel.now, self.clock.get());
+        if now > began {
+            let host = self.host_of_process(self.running.1);
+            self.kernel.clocks.end_turn(host, began, now);
+            self.kernel.now = now;
+        }
         self.close_offer();
     }
 

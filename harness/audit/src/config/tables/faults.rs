@@ -42,6 +42,9 @@ pub(crate) struct FaultsTable {
     pub(crate) tolerates: Option<DownMax>,
     /// The largest jump of a clock.
     pub(crate) jump_max_ms: Option<NonZeroU32>,
+    /// In virtual time, monotonic clocks run this many percent fast or slow. Default: they are exact.
+    #[cfg_attr(test, schemars(rename = "drift_percent", with = "Option<f64>"))]
+    pub(crate) drift: Option<Drift>,
     /// Leases and timeouts that outages should outlast, besides those that are observed.
     pub(crate) timers_ms: Vec<NonZeroU32>,
     /// The largest value in a search; 0 for numbers only. Default: measured.
@@ -59,7 +62,7 @@ pub(crate) struct FaultsTable {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(
     deny_unknown_fields,
-    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, tolerates, jump_max_ms, timers_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
+    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, down_max, tolerates, jump_max_ms, drift_percent, timers_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
 )]
 pub(crate) struct OwnFaultTable {
     /// The program that starts it.
@@ -73,6 +76,25 @@ pub(crate) struct OwnFaultTable {
     /// The time limit of each program.
     #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
+}
+
+/// The largest difference between the speed of a clock and the true one.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(try_from = "f64")]
+pub(crate) struct Drift {
+    pub(crate) ppm: u32,
+}
+
+impl TryFrom<f64> for Drift {
+    type Error = &'static str;
+
+    fn try_from(percent: f64) -> Result<Self, Self::Error> {
+        let ppm = (percent * 10_000.0).round() as u32;
+        (0.0001..=50.0)
+            .contains(&percent)
+            .then_some(Self { ppm })
+            .ok_or("`drift_percent` must be a number from 0.0001 to 50")
+    }
 }
 
 /// The most nodes that may be down at once.
@@ -238,6 +260,7 @@ impl<'de> Deserialize<'de> for FaultsTable {
                         "down_max" => table.down_max = Some(map.next_value()?),
                         "tolerates" => table.tolerates = Some(map.next_value()?),
                         "jump_max_ms" => table.jump_max_ms = Some(map.next_value()?),
+                        "drift_percent" => table.drift = Some(map.next_value()?),
                         "timers_ms" => table.timers_ms = map.next_value()?,
                         "value_bytes_max" => table.value_bytes_max = Some(map.next_value()?),
                         "needs_operator" => table.needs_operator = map.next_value()?,

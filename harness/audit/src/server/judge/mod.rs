@@ -356,6 +356,12 @@ impl Judge<'_> {
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {
             evidence.omit(Omission::LinesRoughlyOrdered);
         }
+        if self.plan.settings.tables.faults.drift.is_some() && self.plan.time != Time::Virtual {
+            evidence.omit(Omission::OptionUnused {
+                option: "drift_percent".to_owned(),
+                why: "clocks drift only in virtual time".to_owned(),
+            });
+        }
         if run.log_lengths.has_shrunk() {
             let has_properties = self.plan.settings.tables.output.has_properties();
             evidence.omit(Omission::LogTruncated { has_properties });
@@ -403,6 +409,9 @@ impl Judge<'_> {
             ));
         }
 
+        verdict
+            .sentences
+            .extend(self.plan.describe_drift(self.seed));
         if self.run.were_isolated && !matches!(first, Violation::Crash(_)) {
             verdict.sentences.push(ISOLATION_HINT.to_owned());
         }

@@ -11,7 +11,7 @@ use tribunal_engine::plan::nemesis::{
 use tribunal_engine::plan::stream::Stream;
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::warm;
-use tribunal_histories::NodeSet;
+use tribunal_histories::{NodeId, NodeSet};
 use tribunal_virtual_time::nodes::Timing;
 
 use super::Plan;
@@ -85,6 +85,38 @@ impl Plan {
             timing: self.timing(seed, varies),
             backs_off: !has_overlap || Stream::BACKOFF.of(seed).chance(BACKOFF_PPM),
         }
+    }
+
+    /// Returns the speed of each node's monotonic clock, in millionths of the true speed. Leases fail at the extremes, so
+    /// some clocks are as slow as the subject allows, and the others as fast.
+    pub(crate) fn clock_rates_ppm(&self, seed: u64) -> Vec<u32> {
+        let drift_ppm = self.settings.tables.faults.drift.map_or(0, |it| it.ppm);
+        let mut draw = Stream::DRIFT.of(seed);
+        let slow = match self.nodes {
+            0 | 1 => draw.index(2),
+            nodes => 1 + draw.index(nodes - 1),
+        };
+
+        let mut rates = vec![TRUE_RATE_PPM - drift_ppm; slow];
+        rates.resize(self.nodes, TRUE_RATE_PPM + drift_ppm);
+        draw.shuffle(&mut rates);
+        rates
+    }
+
+    /// Lists the speeds of the clocks for a report, if they drift.
+    pub(crate) fn describe_drift(&self, seed: u64) -> Option<String> {
+        self.settings
+            .tables
+            .faults
+            .drift
+            .filter(|_| self.time == Time::Virtual)?;
+        let rates = NodeId::all(self.nodes).zip(self.clock_rates_ppm(seed));
+        let rates = rates
+            .map(|(node, ppm)| format!("{node} at {}", f64::from(ppm) / f64::from(TRUE_RATE_PPM)));
+        Some(format!(
+            "The monotonic clocks drifted: {}.",
+            Vec::from_iter(rates).join(", ")
+        ))
     }
 
     /// Returns whether any seed tests the installation. Few entry points and `first_` commands sync what they install.

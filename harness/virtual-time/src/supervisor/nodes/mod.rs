@@ -192,10 +192,11 @@ impl Supervisor {
     pub(crate) fn handle_node_order(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
             NodeOrder::Add(node) => self.nodes.add(node)?,
-            NodeOrder::Boot(host) => {
+            NodeOrder::Boot(host, rate_ppm) => {
+                let now = self.kernel.now;
                 self.kernel
                     .clocks
-                    .boot(host, self.kernel.now, self.randomness)
+                    .boot(host, now, rate_ppm, self.randomness);
             }
             NodeOrder::Begin(timing, hits) => {
                 let watcher = self.processes.get(&self.first).ok_or(Errno::ESRCH)?;

@@ -224,7 +224,8 @@ impl Nodes {
 /// In virtual time, gives a node that is down a new boot ID and monotonic clock.
 pub(super) fn boot(run: &RunContext, node: NodeId) -> io::Result<()> {
     if run.plan.time == Time::Virtual {
-        nodes::boot(ProcessOwner::Node(node).host())?;
+        let rate_ppm = run.plan.clock_rates_ppm(run.seed)[node.index()];
+        nodes::boot(ProcessOwner::Node(node).host(), rate_ppm)?;
     }
     Ok(())
 }

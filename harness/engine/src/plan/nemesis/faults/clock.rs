@@ -12,8 +12,8 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "clock",
     needs: &[Capability::Clock],
     strikes: &["clock rate", "clock bump"],
-    about: "Skews clocks. Simulated nodes then time out too early or too late. A server's wall clock changes, but not its \
-            monotonic clock. Safety must not depend on clocks.",
+    about: "Skews clocks. Simulated nodes then time out too early or too late. A server's wall clock changes. Its \
+            monotonic clock, which times leases, drifts only with `drift_percent` in [faults].",
     variants: &[
         Variant::new(
             "fast",
