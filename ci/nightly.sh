@@ -44,6 +44,7 @@ zookeeper       audits     30       the ZooKeeper rows
 debugger        audits     10       gdb on replays of Go and Rust servers
 scaffolds       audits     20       the Go, Java, Python and Rust projects of `tribunal init`
 corpus          audits     10       that a search finds planted bugs on any number of threads, and passes its corpus on
+machine         audits     10       that a search finds bugs of half-open connections, drifting clocks and unlocks
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
 matrix          tests      60       the slow cells of the fault matrix, and its product with other features
@@ -97,7 +98,7 @@ random_tests() {
 
 # Runs the ignored tests too, and all cases of the others. The matrix has its own steps.
 slow_tests() {
-    ci/install.sh chromium axe etcd mariadb postgres redis
+    ci/install.sh chromium axe etcd mariadb postgres redis go
     [ -n "${QUICK:-}" ] || export FULL_VOLUME=1
     # The tests of layouts bound their share of refusals, which holds only for their own seeds.
     SEED=0 cargo_test --tests --no-fail-fast -- "$(size --include-ignored --ignored)" --skip matrix:: --skip external_histories
@@ -158,6 +159,10 @@ run_step() {
         ci/tests/python.sh "$TRIBUNAL" ${QUICK:+short}
         ;;
     corpus) ci/tests/search.sh "$TRIBUNAL" ${QUICK:+short} ;;
+    machine)
+        ci/install.sh go
+        ci/tests/machine.sh "$TRIBUNAL" ${QUICK:+short}
+        ;;
     slurm) ci/tests/slurm.sh "$TRIBUNAL" ;;
     release)
         ci/release.sh

@@ -22,6 +22,7 @@ fn main() -> ExitCode {
         ("cc", succeeds("cc --version")),
         ("chromium", is_on_path("chromium")),
         ("etcd", is_on_path("etcd")),
+        ("go", is_on_path("go")),
         ("mariadb", succeeds("/usr/sbin/mariadbd --version")),
         ("namespaces", has_namespaces),
         ("npm", is_on_path("npm")),

@@ -25,7 +25,7 @@ pub(crate) const REPLY: &str = "/dev/shm/world-reply";
 /// A file that the supervisor removes whenever a process ends.
 pub const NO_EXITS: &str = "/dev/shm/world-no-exits";
 
-/// Writes, syncs, renames and other calls that change a node's folder. This and the next four are bits of a set.
+/// Writes, syncs, renames and other calls that change a node's folder. This and the next five are bits of a set.
 pub const DISK: u8 = 1;
 /// Messages to other nodes.
 pub const PEER: u8 = 2;
@@ -35,6 +35,8 @@ pub const CLIENT: u8 = 4;
 pub const TEAR: u8 = 8;
 /// All other calls of a node that has several threads or processes, if the world [sees them](crate::World::call_sites).
 pub const OTHER: u8 = 16;
+/// The places at which a program locks or unlocks a mutex. These are instructions, and not calls.
+pub const LOCK: u8 = 32;
 
 /// A call that is about to change a disk. A `file` is any path that leads to it at the moment.
 #[derive(Clone, Copy, Debug)]
@@ -202,7 +204,8 @@ pub struct Trap {
     pub connection_us: u64,
 }
 
-/// The calls that a trap waits for. `sites` is a set of [`DISK`], [`PEER`], [`CLIENT`], [`TEAR`] and [`OTHER`].
+/// The calls that a trap waits for. `sites` is a set of [`DISK`], [`PEER`], [`CLIENT`], [`TEAR`], [`OTHER`] and
+/// [`LOCK`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum Rule {
     /// One in `odds` of the points that a node has not reached for some time. A point that was hit gets longer odds.
@@ -331,7 +334,7 @@ pub fn arm(trap: Trap) -> io::Result<()> {
     order(NodeOrder::Arm(trap))
 }
 
-/// Removes all traps, and pre-empts no more threads.
+/// Removes all traps, pre-empts no more threads, and releases those that are held at locks.
 pub fn calm() -> io::Result<()> {
     order(NodeOrder::Calm)
 }

@@ -65,6 +65,8 @@ pub enum Gap {
     Counter,
     /// A thread was not pre-empted, because the machine has no hardware breakpoints.
     Preemption,
+    /// The locks of the Go program with this name could not be found.
+    Locks(String),
 }
 
 /// Why a world ended.

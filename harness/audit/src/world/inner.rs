@@ -155,6 +155,7 @@ impl InnerRun {
                 run.evidence.omit(match gap {
                     Gap::Counter => Omission::CounterVisible,
                     Gap::Preemption => Omission::NoPreemption,
+                    Gap::Locks(program) => Omission::LocksNotFound { program },
                     Gap::IoUring => Omission::IoUringRefused,
                     Gap::Rdrand(program) => Omission::RdrandVisible { program },
                 });

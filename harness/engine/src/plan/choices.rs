@@ -22,6 +22,8 @@ const INSTALLATION: Period = Period { every: 3, first: 1 };
 const STATED_TIMER: Period = Period { every: 4, first: 1 };
 /// Counted within a block. The first runs of a search need not wait for the trial of sizes.
 const LARGE_VALUES: Period = Period { every: 5, first: 3 };
+/// Besides the runs of the fault profile `race`, which together makes about a quarter.
+const LOCK_HOLDS: Period = Period { every: 5, first: 1 };
 /// Counted among the rotations of a block. The first ones alternate with runs of single families, so they need all.
 const NARROW_ROTATION: Period = Period { every: 4, first: 3 };
 const FIXED_STATEMENTS: Period = Period { every: 3, first: 2 };
@@ -80,6 +82,8 @@ pub struct SeedChoices {
     /// True if the run is reserved for a timer that the subject file states.
     pub outlasts_timer: bool,
     pub has_large_values: bool,
+    /// True if threads are held at locks, whatever the fault profile.
+    pub holds_locks: bool,
     /// True if the SQL client keeps to one form of each statement.
     pub has_fixed_statements: bool,
     /// True if the SQL client's table of registers has an index on its values.
@@ -106,6 +110,7 @@ impl SeedChoices {
             tests_installation: INSTALLATION.contains(seed),
             outlasts_timer: STATED_TIMER.contains(seed),
             has_large_values: LARGE_VALUES.contains(seed % SEEDS_PER_BLOCK),
+            holds_locks: LOCK_HOLDS.contains(seed % SEEDS_PER_BLOCK),
             has_fixed_statements: FIXED_STATEMENTS.contains(seed),
             indexes_values: INDEXED_VALUES.contains(seed),
             sabotages_early: EARLY_SABOTAGE.contains(seed),

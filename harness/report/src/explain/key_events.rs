@@ -355,6 +355,8 @@ impl<'a> Scale<'a> {
             _ if event.is_culprit => return 130.0,
             Kind::Response if self.is_update(event) => return 120.0,
             Kind::Response => 10.0,
+            // Of many holds, one that stops an update at its start is the likeliest cause.
+            Kind::Fault if self.follows_update(event) => return 125.0,
             // A long outage may have begun far from the moments that matter.
             Kind::Fault => {
                 let is_end = |it: &usize| {
@@ -394,6 +396,13 @@ impl<'a> Scale<'a> {
             _ => 30.0 * rarity,
         };
         weight * self.closeness(index) * if is_at_failing { 1.3 } else { 1.0 }
+    }
+
+    /// Returns whether an event comes just after the request of an update that then takes long.
+    fn follows_update(&self, event: &Event) -> bool {
+        self.spans.iter().any(|(_, began_ns, ended_ns)| {
+            (0..BURST_NS).contains(&(event.at_ns - began_ns)) && ended_ns - event.at_ns > BURST_NS
+        })
     }
 
     fn is_update(&self, event: &Event) -> bool {

@@ -51,6 +51,15 @@ pub(crate) struct Sites {
     pub(crate) may_leak: bool,
 }
 
+/// An instruction that may belong to a lock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Landmark {
+    /// The addresses of an atomic compare-and-swap or addition.
+    Atomic(std::ops::Range<u64>),
+    /// A direct call, and its return address.
+    Call { target: u64, next: u64 },
+}
+
 /// Returns the size of a page. On arm64, it is 4, 16 or 64 KiB, depending on the kernel.
 pub(crate) fn page_size() -> u64 {
     rustix::param::page_size() as u64

@@ -27,6 +27,7 @@ pub(crate) mod mounts;
 mod nodes;
 mod output;
 mod paths;
+mod pclntab;
 pub(crate) mod probe;
 mod process;
 mod shortcuts;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::os::fd::RawFd;
 
 use super::loops::Loop;
-use super::nodes::LateSync;
+use super::nodes::{LateSync, LockBreakpoints};
 use crate::abi::Statfs;
 use crate::arch::Registers;
 use crate::calls::{Arrival, Call, Refusal, RefusalCounts, Timeout, aio};
@@ -54,6 +54,8 @@ pub(crate) struct Thread {
     pub(crate) busy_weight: u64,
     /// The number of its yields in a row while its process shuts down.
     pub(super) shutdown_yields: u64,
+    /// The lines that it has logged since it last blocked.
+    pub(super) repeats: Repeats,
 }
 
 /// A thread that is parked in a loop.
@@ -233,5 +235,7 @@ pub(crate) struct Process {
     /// The steps of the last loop in which one of its threads was parked, and its number of calls then.
     pub(super) last_loop: Option<(usize, u64)>,
     pub(super) monitor: Option<Monitor>,
+    /// `None` until a trap waits for its locks.
+    pub(super) locks: Option<LockBreakpoints>,
     pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }

@@ -62,7 +62,7 @@ impl Supervisor {
         match status {
             Status::EndOfCall => self.call_ended(id),
             Status::Signal(libc::SIGSEGV) if self.reads_time_stamp(id) => {}
-            Status::Signal(libc::SIGTRAP) if self.is_preempted(id) => {}
+            Status::Signal(libc::SIGTRAP) if self.is_held_at_lock(id) || self.is_preempted(id) => {}
             Status::Signal(signal) => self.signalled(id, signal),
             Status::Event(libc::PTRACE_EVENT_EXEC) => {
                 // The `execve` has to end before the program can make another call.
@@ -217,6 +217,8 @@ impl Supervisor {
             root,
             stack,
             identity,
+            // The child has a copy of the code, with its breakpoints.
+            locks: self.processes.get(&process).and_then(|it| it.locks.clone()),
             fault_handler: self.processes.get(&process).and_then(|it| it.fault_handler),
             is_undumpable: self
                 .processes
@@ -245,7 +247,7 @@ impl Supervisor {
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         let known = self.processes.get_or_default(process);
         (known.shortcuts, known.monitor, known.fault_handler) = Default::default();
-        (known.stack, known.is_undumpable) = (stack, false);
+        (known.stack, known.is_undumpable, known.locks) = (stack, false, None);
         known.alarms.retain(|number, _| *number == REAL_TIMER);
         let closed = known
             .descriptors

@@ -197,6 +197,27 @@ pub(super) fn is_at_breakpoint(thread: i32) -> bool {
     information.is_ok_and(|it| it.si_code == libc::TRAP_HWBKPT)
 }
 
+/// Returns whether a thread's SIGTRAP comes from a breakpoint instruction.
+pub(super) fn is_at_trap(thread: i32) -> bool {
+    let information = nix::sys::ptrace::getsiginfo(nix::unistd::Pid::from_raw(thread));
+    information.is_ok_and(|it| it.si_code == crate::arch::BREAKPOINT_CODE)
+}
+
+/// Overwrites up to eight bytes of a stopped thread's code, and returns the old ones.
+pub(super) fn replace_code<const N: usize>(
+    thread: i32,
+    address: u64,
+    mut bytes: [u8; N],
+) -> Result<[u8; N], Errno> {
+    let thread = nix::unistd::Pid::from_raw(thread);
+    let address = ptr::without_provenance_mut(address as usize);
+
+    let mut word = nix::sys::ptrace::read(thread, address)?.to_ne_bytes();
+    word[..N].swap_with_slice(&mut bytes);
+    nix::sys::ptrace::write(thread, address, i64::from_ne_bytes(word))?;
+    Ok(bytes)
+}
+
 /// Returns the signals that a stopped thread blocks.
 pub(super) fn signal_mask(thread: i32) -> io::Result<u64> {
     let mut mask = 0_u64;

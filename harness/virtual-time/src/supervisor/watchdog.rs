@@ -210,7 +210,9 @@ impl Supervisor {
             Status::Signal(libc::SIGSEGV) => {
                 self.identifies_processor(id) || self.debug_trap(id, libc::SIGSEGV)
             }
-            Status::Signal(libc::SIGTRAP) => self.debug_trap(id, libc::SIGTRAP),
+            Status::Signal(libc::SIGTRAP) => {
+                self.debug_trap(id, libc::SIGTRAP) || self.passes_lock(id)
+            }
             _ => false,
         }
     }

@@ -102,6 +102,7 @@ const _: () = assert!(
         && Sites::CLIENT.bits() == nodes::CLIENT
         && Sites::TEAR.bits() == nodes::TEAR
         && Sites::OTHER.bits() == nodes::OTHER
+        && Sites::LOCK.bits() == nodes::LOCK
 );
 
 fn system_call(hit: &Hit) -> Option<SystemCall> {

@@ -174,6 +174,7 @@ impl Plan {
             without: self.search.without.clone(),
             has_aimed: self.search.uses(Technique::Aim),
             can_race: profile.can_race,
+            has_locks: self.search.uses(Technique::Locks),
             has_clients: self.has_clients(),
         })
     }

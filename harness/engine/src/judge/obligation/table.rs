@@ -213,6 +213,8 @@ table! {
             "programs that read the processor's counter see real time, and do not replay: use Linux 6.12 or later";
         NoPreemption => EveryRun, None,
             "races between two system calls: this machine has no hardware breakpoints to pre-empt threads";
+        LocksNotFound { program: String } => EveryRun, None,
+            "races at the locks of {program}: its table of functions cannot be read, so build it with Go 1.18 or later";
         RunningDatabase => EveryRun, None,
             "crashes, partitions and power failures: they need a subject file that starts the database";
         WorkloadsNotRun { names: String } => EveryRun, None,

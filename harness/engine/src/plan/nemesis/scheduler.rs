@@ -260,7 +260,7 @@ impl Nemesis {
             return Vec::new();
         };
 
-        let triggers = lanes.triggers(context.time_us);
+        let triggers = lanes.triggers(context);
         for round in lanes.timed_rounds(context) {
             self.schedule(round);
         }

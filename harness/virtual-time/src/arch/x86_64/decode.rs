@@ -1,8 +1,8 @@
 //! Decodes the machine code of programs, for spin detection and pre-emption.
 
-use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction};
+use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction, Mnemonic};
 
-use crate::arch::CODE;
+use crate::arch::{CODE, Landmark};
 use crate::memory;
 
 /// Decodes an instruction. It is invalid if the memory cannot be read.
@@ -41,4 +41,54 @@ pub(crate) fn walk(thread: i32, mut address: u64, steps: u64) -> Option<u64> {
         };
     }
     CODE.contains(&address).then_some(address)
+}
+
+/// Returns the target and the return address of everything that looks like a direct call.
+pub(crate) fn calls(code: &[u8], start: u64) -> impl Iterator<Item = (u64, u64)> {
+    let places = code.array_windows().zip(start + 5..);
+    places.filter_map(|(bytes, next): (_, u64)| match *bytes {
+        [0xe8, a, b, c, d] => Some((
+            next.wrapping_add_signed(i32::from_le_bytes([a, b, c, d]).into()),
+            next,
+        )),
+        _ => None,
+    })
+}
+
+/// Returns the stubs of a procedure linkage table, each with the slot through which it jumps.
+pub(crate) fn stubs(code: &[u8], start: u64) -> Vec<(u64, u64)> {
+    const STUB_ALIGNMENT: u64 = 8;
+    let decoder = Decoder::with_ip(64, code, start, DecoderOptions::NONE);
+    let jumps = decoder
+        .into_iter()
+        .filter(|it| it.is_jmp_near_indirect() && it.is_ip_rel_memory_operand());
+    jumps
+        .map(|it| {
+            (
+                it.ip() - it.ip() % STUB_ALIGNMENT,
+                it.ip_rel_memory_address(),
+            )
+        })
+        .collect()
+}
+
+/// Returns the atomic instructions of a function that begins at `start`, and its calls of some targets.
+pub(crate) fn landmarks(code: &[u8], start: u64, is_target: &dyn Fn(u64) -> bool) -> Vec<Landmark> {
+    // Few functions have such a call, and decoding is slow.
+    if !calls(code, start).any(|(target, _)| is_target(target)) {
+        return Vec::new();
+    }
+
+    let landmark = |it: Instruction| match it.mnemonic() {
+        Mnemonic::Cmpxchg | Mnemonic::Xadd => Some(Landmark::Atomic(it.ip()..it.next_ip())),
+        Mnemonic::Call if it.is_call_near() && is_target(it.near_branch_target()) => {
+            Some(Landmark::Call {
+                target: it.near_branch_target(),
+                next: it.next_ip(),
+            })
+        }
+        _ => None,
+    };
+    let decoder = Decoder::with_ip(64, code, start, DecoderOptions::NONE);
+    decoder.into_iter().filter_map(landmark).collect()
 }

@@ -14,9 +14,12 @@
 //! | `traps` | decides at which calls threads are held |
 //! | `timers` | learns the timeouts that nodes set |
 //! | `preemption` | holds threads between two instructions |
+//! | `locks`, `lock_sites` | let traps fire at the locks of programs |
 
 mod access;
 mod files;
+mod lock_sites;
+mod locks;
 mod logs;
 mod outside;
 mod points;
@@ -35,6 +38,7 @@ use self::access::Access;
 pub(crate) use self::access::{Action, DURABLE};
 pub(crate) use self::files::LateSync;
 use self::files::{Covers, Place};
+pub(super) use self::locks::LockBreakpoints;
 use self::outside::OutsideFiles;
 use self::points::{Point, Shapes};
 use self::preemption::Preemption;
@@ -76,6 +80,7 @@ pub(crate) struct Nodes {
     traps: Traps,
     timers: timers::Timers,
     preemption: Preemption,
+    locks: locks::Locks,
     /// The signals of which processes have died during the test. A host that takes no faults is not among the `nodes`.
     deaths: BTreeSet<(Host, i32)>,
     logs: logs::WatchedLogs,
@@ -132,6 +137,7 @@ impl Nodes {
             traps: Traps::default(),
             timers: timers::Timers::default(),
             preemption: Preemption::default(),
+            locks: locks::Locks::default(),
             deaths: BTreeSet::new(),
             logs: logs::WatchedLogs::default(),
         }
@@ -222,6 +228,7 @@ impl Supervisor {
                 self.nodes.pending_hits.clear();
                 self.nodes.timing.preemption_every = 0;
                 self.nodes.timing.rare_work_us = 0;
+                self.release_lock_holds();
             }
             NodeOrder::Signal(host, signal) => self.signal_node(host, signal),
             NodeOrder::ListOutside(host) => {
@@ -399,6 +406,7 @@ impl Supervisor {
             return delay;
         };
 
+        self.watch_locks(call, host, now_us);
         if call.canonical == libc::SYS_connect {
             self.nodes.timers.note_connect(host, self.kernel.now);
         }

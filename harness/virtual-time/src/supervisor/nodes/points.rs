@@ -14,11 +14,12 @@ use std::path::Path;
 
 use nix::libc;
 
+use super::lock_sites::LockSite;
 use crate::calls::{Buffers, Call};
 use crate::draw::Digest;
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::ObjectId;
-use crate::nodes::{CLIENT, DISK, OTHER, PEER, TEAR};
+use crate::nodes::{CLIENT, DISK, LOCK, OTHER, PEER, TEAR};
 use crate::supervisor::Supervisor;
 
 /// The parts of a message that make its shape: the first bytes and words of a text, or the first bytes of anything else.
@@ -83,6 +84,13 @@ impl Point {
             name,
             can_tear.into(),
         )
+    }
+
+    pub(super) fn of_lock(site: &LockSite) -> Self {
+        Self {
+            id: site.point,
+            ..Self::new(LOCK, site.name.clone(), 0)
+        }
     }
 
     /// Returns the point of a call by its call site, in a program whose stack began at `first_stack`. Most calls go through

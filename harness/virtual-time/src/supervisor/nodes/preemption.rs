@@ -119,13 +119,22 @@ impl Supervisor {
             let most = 2 << draws.below(6, key, TRIES + attempt);
             if count < SLOTS
                 && decode::follows_call(id, address)
-                && let Some(address) = decode::walk(id, address, draws.below(most, !key, attempt))
+                && let Some(address) = self.walk(id, address, draws.below(most, !key, attempt))
             {
                 addresses[count] = address;
                 count += 1;
             }
         }
         Some(addresses)
+    }
+
+    /// Follows a thread's code for some steps. The breakpoints at locks must not change where that ends.
+    fn walk(&mut self, id: i32, mut address: u64, steps: u64) -> Option<u64> {
+        for _ in 0..steps {
+            self.remove_lock_breakpoint(id, address);
+            address = decode::walk(id, address, 1)?;
+        }
+        Some(address)
     }
 
     /// Holds a thread that has stopped at one of its breakpoints. Returns whether that is why it stopped.

@@ -11,7 +11,7 @@ use super::points::Point;
 use crate::draw::KeyedRng;
 use crate::hosts::Host;
 use crate::kernel::{SECOND, Time};
-use crate::nodes::{Hit, PEER, Rule, Trap};
+use crate::nodes::{Hit, LOCK, PEER, Rule, Trap};
 
 /// A point that was not reached for this long does not compete for traps.
 const ACTIVE: Time = 4 * SECOND;
@@ -134,6 +134,26 @@ impl Traps {
     pub(super) fn is_rare(&self, host: Host, point: &Point, now: Time) -> bool {
         let seen = self.seen.get(&(point.id, host));
         seen.is_none_or(|seen| seen.last + SECOND / 3 <= now)
+    }
+
+    pub(super) fn awaits_any_lock(&self, host: Host) -> bool {
+        self.armed.iter().any(|Armed { trap, .. }| {
+            matches!(trap.rule, Rule::Any { sites, .. } if sites & LOCK != 0)
+                && trap.only.is_none_or(|it| it == host)
+        })
+    }
+
+    /// Returns the single points of a host for which traps still wait.
+    pub(super) fn awaited_points(&self, at: Host, now_us: u64) -> Vec<u64> {
+        let point = |armed: &Armed| match armed.trap.rule {
+            Rule::Exact {
+                host,
+                point,
+                within_us,
+            } if host == at && now_us <= within_us.1 => Some(point),
+            _ => None,
+        };
+        self.armed.iter().filter_map(point).collect()
     }
 
     pub(super) fn disarm(&mut self) {

@@ -70,6 +70,8 @@ pub struct AllowedFaults {
     pub has_aimed: bool,
     /// True if triggers can wait for any call of a node with several threads.
     pub can_race: bool,
+    /// True if triggers can wait for locks.
+    pub has_locks: bool,
     /// True if clients show the progress of the cluster.
     pub has_clients: bool,
 }
@@ -106,6 +108,7 @@ impl AllowedFaults {
             without: Vec::new(),
             has_aimed: false,
             can_race: false,
+            has_locks: false,
             has_clients: true,
         }
     }

@@ -18,6 +18,8 @@ bitflags::bitflags! {
         const TEAR = 8;
         /// All other calls of a node with several threads.
         const OTHER = 16;
+        /// The locks and unlocks of mutexes, although these are no system calls.
+        const LOCK = 32;
         /// All messages.
         const MESSAGES = Self::PEER.bits() | Self::CLIENT.bits();
         /// All messages and changes of files.

@@ -210,8 +210,9 @@ impl CaseLane {
         &mut self,
         lane: usize,
         run: &mut Shared,
-        now_us: u64,
+        context: &NemesisContext,
     ) -> Option<CallTrigger> {
+        let now_us = context.time_us;
         if self.due_us > now_us || now_us >= run.allowed.end_us {
             return None;
         }
@@ -232,7 +233,7 @@ impl CaseLane {
         let (filter, timeout_us) = self.filter(run, now_us);
         let lead_us = match start {
             _ if fault.stops_caller() => *run.rng.pick(&LEADS_US),
-            Start::CallSite => 0,
+            Start::CallSite | Start::Lock => 0,
             _ => *run.rng.pick(&DELAYS_US),
         };
         self.armed = Some(Armed { filter, lead_us });
@@ -248,10 +249,10 @@ impl CaseLane {
             lane,
             filter,
             spares: None,
-            only: run.only.or(self.aim).or(if role == Role::Returned {
-                self.returned()
-            } else {
-                None
+            only: run.only.or(self.aim).or(match (role, start) {
+                (Role::Returned, _) => self.returned(),
+                (Role::Leader, Start::Lock) => context.leaders.first().copied(),
+                _ => None,
             }),
             is_after: connection_us == 0
                 && start != Start::CallSite
@@ -285,6 +286,10 @@ impl CaseLane {
             Start::CallSite => CallFilter::Any {
                 sites: Sites::OTHER | Sites::IO,
                 mean_us: run.lengths.hold_every_us,
+            },
+            Start::Lock => CallFilter::Any {
+                sites: Sites::LOCK,
+                mean_us: scale_us,
             },
             Start::RareCall => CallFilter::Rare {
                 sites,
@@ -474,7 +479,7 @@ impl CaseLane {
             Start::RareCall | Start::AnyCall => {
                 begin_us + log_uniform(&mut run.rng, rest_us / 8, rest_us)
             }
-            Start::CallSite => begin_us,
+            Start::CallSite | Start::Lock => begin_us,
         };
     }
 }

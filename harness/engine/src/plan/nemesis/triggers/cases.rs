@@ -36,12 +36,17 @@ pub(super) enum Start {
     AnyCall,
     /// Any call of a node with several threads, with the same chance for each call site.
     CallSite,
+    /// Any place at which a node locks or unlocks a mutex, with the same chance for each.
+    Lock,
 }
 
 impl Start {
     /// Returns whether only a call can trigger the fault. The others have a time, or a deadline for their call.
     pub(super) fn needs_call(self) -> bool {
-        matches!(self, Self::RareCall | Self::AnyCall | Self::CallSite)
+        matches!(
+            self,
+            Self::RareCall | Self::AnyCall | Self::CallSite | Self::Lock
+        )
     }
 }
 

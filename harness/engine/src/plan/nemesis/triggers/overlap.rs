@@ -23,7 +23,7 @@ use super::fault_types::FaultType;
 use super::lengths::Lengths;
 use super::outage_limit::OutageLimit;
 use super::profiles::{
-    AT_TIMES, FaultProfile, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
+    AT_TIMES, FaultProfile, HELD_AT_LOCKS, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
 };
 use super::rotation::{Rotation, RoundScript};
 use crate::plan::ablation::Technique;
@@ -140,6 +140,9 @@ impl OverlappingLanes {
         for (mixes, _) in ROTATION.lanes.iter().filter(|_| script.has_holds) {
             lanes.add_lane(mixes, &types, script.begin_us);
         }
+        if script.has_holds && lanes.run.allowed.has_locks {
+            lanes.add_lane(&[HELD_AT_LOCKS], &types, script.begin_us);
+        }
         let is_wanted = |name: &str| script.families.iter().any(|it| it == name);
         lanes
             .run
@@ -214,6 +217,12 @@ impl OverlappingLanes {
         }
         if self.profile.ends_mixed {
             self.add_lane(&[AT_TIMES], &types, allowed.end_us - self.quarter_us);
+        }
+
+        let is_race = self.profile.name == Technique::Race;
+        let holds_locks = is_race || SeedChoices::of(self.seed).holds_locks;
+        if holds_locks && allowed.has_locks {
+            self.add_lane(&[HELD_AT_LOCKS], &types, now_us);
         }
     }
 
@@ -401,7 +410,8 @@ impl OverlappingLanes {
     }
 
     /// Returns the triggers to arm now.
-    pub(crate) fn triggers(&mut self, now_us: u64) -> Vec<CallTrigger> {
+    pub(crate) fn triggers(&mut self, context: &NemesisContext) -> Vec<CallTrigger> {
+        let now_us = context.time_us;
         if self.gives_up_us.is_some_and(|at_us| at_us <= now_us) {
             self.run.allowed.can_race = false;
             self.redraw(self.seed, now_us);
@@ -424,8 +434,9 @@ impl OverlappingLanes {
         }
 
         let lanes = self.lanes.iter_mut().enumerate();
-        triggers
-            .extend(lanes.filter_map(|(number, lane)| lane.trigger(number, &mut self.run, now_us)));
+        triggers.extend(
+            lanes.filter_map(|(number, lane)| lane.trigger(number, &mut self.run, context)),
+        );
         triggers
     }
 

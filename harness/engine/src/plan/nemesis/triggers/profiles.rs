@@ -423,3 +423,11 @@ const HELD_THREADS: Mix = Mix {
     lengths: &[(Length::Operations, 1)],
     ..AT_CALLS
 };
+
+/// A thread stops between two critical sections, often for so long that its node misses an election.
+pub(super) const HELD_AT_LOCKS: Mix = Mix {
+    starts: &[(Start::Lock, 1)],
+    roles: &[(Role::Leader, 1), (Role::Caller, 1)],
+    lengths: &[(Length::Brief, 3), (Length::Failover, 2), (Length::Long, 1)],
+    ..HELD_THREADS
+};

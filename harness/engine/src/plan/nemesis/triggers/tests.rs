@@ -355,7 +355,7 @@ fn a_race_is_given_up_if_no_node_has_two_threads() {
         };
         let seed = seeds(&allowed, Technique::Race).next().unwrap();
         let mut lanes = OverlappingLanes::new(allowed, seed, SECOND);
-        let trigger = lanes.triggers(SECOND)[0];
+        let trigger = lanes.triggers(&context(3, SECOND))[0];
         lanes.fire(
             &SystemCall {
                 sites,
@@ -365,7 +365,27 @@ fn a_race_is_given_up_if_no_node_has_two_threads() {
         );
 
         let is_race = |trigger: &CallTrigger| matches!(trigger.filter, CallFilter::Any { sites, .. } if sites.contains(Sites::OTHER));
-        lanes.triggers(3 * SECOND).iter().any(is_race)
+        lanes.triggers(&context(3, 3 * SECOND)).iter().any(is_race)
     };
     assert!(races(Sites::OTHER) && !races(Sites::DISK));
+}
+
+#[test]
+fn about_a_quarter_of_the_runs_hold_threads_at_locks() {
+    let share = |faults| {
+        let allowed = AllowedFaults {
+            can_race: true,
+            has_locks: true,
+            ..allowed(faults, 3)
+        };
+        let is_lock = |it: &CallTrigger| matches!(it.filter, CallFilter::Any { sites, .. } if sites == Sites::LOCK);
+        let holds_locks = |seed: &u64| {
+            let mut lanes = OverlappingLanes::new(allowed.clone(), *seed, SECOND);
+            lanes.triggers(&context(3, SECOND)).iter().any(is_lock)
+        };
+        (0..100).filter(holds_locks).count()
+    };
+
+    assert!((20..34).contains(&share("pause,partition,kill")));
+    assert_eq!(share("partition,kill"), 0);
 }
