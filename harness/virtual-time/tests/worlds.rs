@@ -125,6 +125,18 @@ fn processes_that_wait_in_loops_replay() {
     assert!(text(&output.stdout).ends_with("turn 7 of process 3\n"));
 }
 
+#[needs(ptrace, go)]
+#[test]
+fn a_select_loop_in_go_lets_others_run_and_replays() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = folder.path().join("select").display().to_string();
+    let mut compiler = Command::new("go");
+    compiler.args(["build", "-o", &binary, &program("select.go")]);
+    assert!(compiler.status().unwrap().success());
+
+    assert_eq!(text(&run_twice(&[&binary]).stdout), "done\n");
+}
+
 #[needs(ptrace, python3)]
 #[test]
 fn a_server_in_python_replays() {

@@ -56,6 +56,15 @@ impl Step {
         }
     }
 
+    /// Returns the address of a word to which it has added a number, if any.
+    pub(crate) fn adds(&self, increment: u64) -> Option<u64> {
+        let is_sum = |it: &&Access| {
+            let after = it.after.as_deref().filter(|it| it.len() == 8);
+            after.is_some_and(|after| number(after) == number(&it.before).wrapping_add(increment))
+        };
+        self.accesses.iter().find(is_sum).map(|it| it.address)
+    }
+
     /// Returns by how much it changes the sum of a measure over all bytes of memory, each with its address.
     pub(crate) fn change(&self, measure: impl Fn(u64, u8) -> u64) -> i128 {
         let sum = |address: u64, bytes: &[u8]| -> i128 {

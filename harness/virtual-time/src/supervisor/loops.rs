@@ -3,6 +3,9 @@
 //! For example, `while (!done) {}` has the same registers and memory after every third step, so it would continue
 //! forever. Where in the loop the thread was interrupted depends on the machine. So it is left at the smallest state of
 //! the loop, which is the same in each run. A loop may also [count](crate::arch::counting).
+//!
+//! Go's `select` draws random numbers, so a loop around it never repeats. If nothing else changes, the state of the
+//! generator is frozen, and then it does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -16,6 +19,19 @@ use crate::arch::counting::CountingLoop;
 use crate::arch::step::Step;
 use crate::arch::{Registers, Reservation, vector_registers};
 use crate::draw::{Digest, Domain, KeyedRng};
+use crate::memory;
+
+/// Go's generator adds this to its state for each number.
+const WYRAND_INCREMENT: u64 = 0xa076_1d64_78bd_642f;
+
+/// The random numbers that a loop must draw without any effect beyond its stack.
+const IDLE_DRAWS: usize = 4;
+
+/// The distance from the stack pointer within which an address counts as part of the stack.
+const STACK_REACH: u64 = 4096;
+
+/// Limit on the steps of a loop whose generator is frozen.
+const FROZEN_STEPS_MAX: usize = 40_000;
 
 /// A loop in which a thread waits.
 #[derive(Debug)]
@@ -105,43 +121,104 @@ fn vector_digest(id: i32) -> Result<u64, NoLoop> {
 
 /// Follows a thread for up to `most` steps. If it waits in a loop, leaves it at a point that is the same in each run.
 pub(super) fn find(id: i32, most: usize) -> Result<Loop, NoLoop> {
-    stepping(id, |reservation| {
-        let hash = KeyedRng::new(0, Domain::Schedule);
-        let (mut steps, mut states, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
-        // Memory is a sum of hashes, so the order of two states does not depend on where the steps began.
-        let (mut memory, mut vectors) = (0, vector_digest(id)?);
-        for index in 0..most {
-            let mut step = next_step(id)?;
-            let state = (step.registers.loop_state(), vectors, memory, *reservation);
-            if let Some(start) = seen.insert(state, index) {
-                take_steps(
-                    id,
-                    reservation,
-                    resting_point(&steps[start..], &states[start..]),
-                )?;
+    stepping(id, |reservation| follow(id, reservation, most, None))
+}
+
+/// Watches the draws of Go's generator in a thread's steps.
+#[derive(Default)]
+struct Generator {
+    /// The address of its state.
+    address: Option<u64>,
+    /// The sum of all changes outside the stack, and the number of draws in a row at which that was the same.
+    heap: i128,
+    last_heap: i128,
+    idle_draws: usize,
+}
+
+impl Generator {
+    /// Returns whether the step has drawn a number.
+    fn note(&mut self, step: &Step, hash: KeyedRng) -> bool {
+        let Some(address) = step.adds(WYRAND_INCREMENT) else {
+            let is_heap =
+                |address: u64| address.abs_diff(step.registers.stack_pointer()) > STACK_REACH;
+            self.heap += step.change(|at, byte| u64::from(is_heap(at)) * hash.of(at, byte.into()));
+            return false;
+        };
+
+        self.idle_draws = if self.heap == self.last_heap {
+            self.idle_draws + 1
+        } else {
+            0
+        };
+        (self.address, self.last_heap) = (Some(address), self.heap);
+        true
+    }
+}
+
+/// Does the work of [`find`]. `frozen` is the address of a generator that stays at 0.
+fn follow(
+    id: i32,
+    reservation: &mut Reservation,
+    most: usize,
+    frozen: Option<u64>,
+) -> Result<Loop, NoLoop> {
+    let hash = KeyedRng::new(0, Domain::Schedule);
+    let (mut steps, mut states, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut generator = Generator::default();
+    let freeze = || frozen.map_or(Ok(()), |address| memory::write(id, address, &[0; 8]));
+
+    // Memory is a sum of hashes, so the order of two states does not depend on where the steps began.
+    let (mut memory, mut vectors) = (0, vector_digest(id)?);
+    for index in 0..most {
+        freeze()?;
+        let mut step = next_step(id)?;
+        let state = (step.registers.loop_state(), vectors, memory, *reservation);
+        let start = seen.insert(state, index);
+        match (start, generator.address.filter(|_| frozen.is_none())) {
+            (Some(start), None) => {
+                for _ in 0..resting_point(&steps[start..], &states[start..]) {
+                    take_steps(id, reservation, 1)?;
+                    freeze()?;
+                }
                 return Ok(Loop::new(&steps[start..], false));
             }
-
-            take_steps(id, reservation, 1)?;
-            step.complete(id);
-            memory += step.change(|address, byte| hash.of(address, byte.into()));
-            if step.uses_vectors {
-                vectors = vector_digest(id)?;
+            (Some(_), Some(address)) if generator.idle_draws >= IDLE_DRAWS => {
+                return follow(id, reservation, FROZEN_STEPS_MAX, Some(address));
             }
-            steps.push(step);
-            states.push(state);
+            _ => {}
         }
 
-        let vectors: Vec<u64> = states.iter().map(|(_, vectors, ..)| *vectors).collect();
-        let (start, length) = last_rounds(&steps, &vectors).ok_or(NoLoop::Works)?;
-        let rounds = [0, 1, 2].map(|round| &steps[start + round * length..][..length]);
-        let counting = CountingLoop::of(rounds).ok_or(NoLoop::Works)?;
-        take_steps(id, reservation, start + 4 * length - most)?;
-        counting.skip_rounds(id)?;
-        // Another round makes the flags fit the counters.
-        take_steps(id, reservation, length)?;
-        Ok(Loop::new(rounds[2], counting.has_limit()))
-    })
+        take_steps(id, reservation, 1)?;
+        step.complete(id);
+        if !generator.note(&step, hash) {
+            memory += step.change(|address, byte| hash.of(address, byte.into()));
+        }
+        if step.uses_vectors {
+            vectors = vector_digest(id)?;
+        }
+        steps.push(step);
+        states.push(state);
+    }
+
+    let vectors: Vec<u64> = states.iter().map(|(_, vectors, ..)| *vectors).collect();
+    skip_counting(id, reservation, &steps, &vectors)
+}
+
+/// Moves a thread to the end of a counting loop, if its last steps show one.
+fn skip_counting(
+    id: i32,
+    reservation: &mut Reservation,
+    steps: &[Step],
+    vectors: &[u64],
+) -> Result<Loop, NoLoop> {
+    let (start, length) = last_rounds(steps, vectors).ok_or(NoLoop::Works)?;
+    let rounds = [0, 1, 2].map(|round| &steps[start + round * length..][..length]);
+    let counting = CountingLoop::of(rounds).ok_or(NoLoop::Works)?;
+    take_steps(id, reservation, start + 4 * length - steps.len())?;
+    counting.skip_rounds(id)?;
+    // Another round makes the flags fit the counters.
+    take_steps(id, reservation, length)?;
+    Ok(Loop::new(rounds[2], counting.has_limit()))
 }
 
 /// Returns the step of a round before which the thread waits. Most locks are zero while they are free, so that is one at
