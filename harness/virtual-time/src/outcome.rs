@@ -100,6 +100,13 @@ pub enum Ending {
         /// The processor time that it used.
         seconds: u64,
     },
+    /// The nodes have used up their [budget](crate::World::call_budget).
+    Busy {
+        /// The busiest host.
+        host: u32,
+        /// Its most frequent tasks, such as ``calling `sendto` ``.
+        activity: String,
+    },
     /// A thread waits for something outside the world.
     WaitsInKernel {
         /// The program's name.
@@ -130,6 +137,7 @@ impl fmt::Display for Ending {
                 f,
                 "thread {thread} of {program} ran for {seconds} s without a system call, which blocks all other threads"
             ),
+            Self::Busy { host, activity } => write!(f, "host {host} kept {activity}"),
             Self::WaitsInKernel { program, thread } => write!(
                 f,
                 "thread {thread} of {program} is blocked on something outside virtual time"

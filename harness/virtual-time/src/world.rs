@@ -59,6 +59,7 @@ pub struct World {
     call_sites: Option<bool>,
     pub(crate) limit: Duration,
     pub(crate) patience: Duration,
+    pub(crate) call_budget: Option<u64>,
     pub(crate) results: Option<PathBuf>,
     pub(crate) trace: Option<PathBuf>,
     pub(crate) first_watches: bool,
@@ -91,6 +92,7 @@ impl World {
             call_sites: None,
             limit: Duration::from_secs(24 * 3600),
             patience: Duration::from_secs(60),
+            call_budget: None,
             results: None,
             trace: None,
             first_watches: false,
@@ -167,6 +169,13 @@ impl World {
     #[must_use]
     pub fn patience(mut self, patience: Duration) -> Self {
         self.patience = patience;
+        self
+    }
+
+    /// Ends the world if its [nodes](crate::nodes) make this many system calls more than time and their clients explain.
+    #[must_use]
+    pub fn call_budget(mut self, calls: u64) -> Self {
+        self.call_budget = Some(calls);
         self
     }
 

@@ -13,7 +13,7 @@ use tribunal_engine::subject::{
     Artifacts, Description, DisabledFaults, HistoryCheck, Observed, Repeat, Setup, Subject,
 };
 use tribunal_engine::util::deadline::delayed;
-use tribunal_histories::{EventRecord, History, NodeId};
+use tribunal_histories::{History, NodeId};
 
 use super::client::results::RESULTS;
 use super::cluster::Cluster;
@@ -25,7 +25,7 @@ use super::violations::MEMBERS;
 use crate::config::claims::names_besides;
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short, logs_in};
 use crate::interference::Interference;
-use crate::world::{JudgedApart, ValueLimit};
+use crate::world::{JudgedApart, Unfinished, ValueLimit};
 
 const SUBJECT: &str = "file";
 
@@ -233,6 +233,9 @@ impl Subject for Plan {
     }
 }
 
+/// The nodes' budget of system calls for each second of `--run-timeout`.
+const CALL_BUDGET_PER_S: f64 = 3_000.0;
+
 impl JudgedApart for Plan {
     type Ended = Result<EndedRun, Box<Verdict>>;
 
@@ -244,12 +247,16 @@ impl JudgedApart for Plan {
         judge(self, seed, run, stop)
     }
 
-    fn judge_unfinished(&self, seed: u64, events: Vec<EventRecord>) -> Outcomes {
-        unfinished::judge(self, seed, events)
+    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> Outcomes {
+        unfinished::judge(self, seed, run)
     }
 
     fn has_copies(&self) -> bool {
         self.trial.is_none() && (self.has_probes() || !self.settings.output.exclusive.is_empty())
+    }
+
+    fn call_budget(&self) -> Option<u64> {
+        Some((self.run_timeout.as_secs_f64() * CALL_BUDGET_PER_S) as u64)
     }
 
     fn value_limit(&self) -> ValueLimit {

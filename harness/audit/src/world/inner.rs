@@ -22,12 +22,11 @@ use tribunal_engine::search::sweep::Finish;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
-use tribunal_histories::EventRecord;
 use tribunal_report::folder::write_history;
 use tribunal_virtual_time::{Gap, hosts, journal};
 
 use super::outcomes::{self, JudgedRun};
-use super::spool;
+use super::spool::{self, Unfinished};
 use super::value_probe::ValueLimit;
 use crate::ending::{STOPPED, cut_short};
 use crate::timeline;
@@ -52,14 +51,19 @@ pub trait JudgedApart: Subject {
     /// Judges the run of a seed.
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed;
 
-    /// Judges the events of a run whose world has ended before it. The verdict is never valid.
-    fn judge_unfinished(&self, seed: u64, events: Vec<EventRecord>) -> Outcomes {
-        Outcomes::new(seed, history_of(events), cut_short(STOPPED.to_owned()))
+    /// Judges a run whose world has ended before it. The verdict is never valid.
+    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> Outcomes {
+        Outcomes::new(seed, history_of(run.events), cut_short(STOPPED.to_owned()))
     }
 
     /// Returns whether recovery is judged against [copies](super::copies).
     fn has_copies(&self) -> bool {
         false
+    }
+
+    /// Returns the [surplus of system calls](tribunal_virtual_time::World::call_budget) at which a run is aborted.
+    fn call_budget(&self) -> Option<u64> {
+        None
     }
 
     /// Returns the limit on the size of the values that warm runs write.
@@ -135,19 +139,28 @@ impl InnerRun {
             return Ok(());
         };
 
-        if let Some(events) = spool::take(finished_dir) {
-            let run = plan.judge_unfinished(self.seed, events);
-            write_history(finished_dir, &run.history)?;
+        // The judge removes empty files.
+        let journal = fs::read(finished_dir.join(timeline::JOURNAL)).ok();
+        let write_timeline = |run: &Observed| match &journal {
+            Some(file) => timeline::write(finished_dir, plan, run, &journal::read(file), true),
+            None => Ok(()),
+        };
+
+        if let Some(unfinished) = spool::take(finished_dir) {
+            let run = Observed::new(
+                plan.judge_unfinished(self.seed, unfinished),
+                Evidence::default(),
+            );
+            write_history(finished_dir, &run.outcomes.history)?;
+            write_timeline(&run)?;
             let judged = JudgedRun {
-                run: Observed::new(run, Evidence::default()),
+                run,
                 doubts: Vec::new(),
                 accepted: Vec::new(),
             };
             return Ok(outcomes::write(finished_dir, judged)?);
         }
 
-        // The judge removes empty files.
-        let journal = fs::read(finished_dir.join(timeline::JOURNAL));
         let gaps = fs::read(finished_dir.join(GAPS));
         let mut run = plan.judge(self.seed, take_results(finished_dir)?, &|| false);
         if let Ok(gaps) = gaps {
@@ -163,9 +176,7 @@ impl InnerRun {
         }
 
         fs::create_dir_all(finished_dir)?;
-        if let Ok(file) = journal {
-            timeline::write(finished_dir, plan, &run, &journal::read(&file), true)?;
-        }
+        write_timeline(&run)?;
 
         // A replay has no plan, so the doubts about this run alone are listed here.
         let totals = Totals::of_run(&plan.describe(), run.clone());
@@ -180,17 +191,19 @@ impl InnerRun {
     }
 }
 
-/// Reads the results of a run, and removes their file. Paths in them are those of the world, although its folder is
-/// elsewhere now.
+/// Reads the results of a run, and removes their file.
 fn take_results<T: Deserialize<'static>>(finished_dir: &Path) -> io::Result<T> {
     let path = finished_dir.join(ENDED);
-    let text = fs::read_to_string(&path)?;
+    let text = from_outside(&fs::read_to_string(&path)?, finished_dir);
     fs::remove_file(&path)?;
 
-    let inside = inner_folder().join(finished_dir.file_name().unwrap_or_default());
-    let [inside, outside] = [&inside, finished_dir].map(|path| path.to_string_lossy().into_owned());
-    let outside = serde_json::to_string(&outside)?;
-    let text = text.replace(&inside, outside.trim_matches('"'));
     // Probes and faults have static names, so the text from which they are read must never be freed.
     Ok(serde_json::from_str(text.leak())?)
+}
+
+/// Corrects the paths in JSON that a world has written, because its folder is elsewhere now.
+pub(super) fn from_outside(json: &str, finished_dir: &Path) -> String {
+    let inside = inner_folder().join(finished_dir.file_name().unwrap_or_default());
+    let outside = Json::from(finished_dir.to_string_lossy()).to_string();
+    json.replace(&*inside.to_string_lossy(), outside.trim_matches('"'))
 }

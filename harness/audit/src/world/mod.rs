@@ -70,7 +70,7 @@ pub(crate) use script::{
     scripted_hit, scripted_holds, wait_limit_us,
 };
 use script::{read_script, take_script};
-pub(crate) use spool::Spool;
+pub(crate) use spool::{Spool, Unfinished};
 pub(crate) use steering::{Steering, begin_test, workload_options};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;
@@ -95,6 +95,7 @@ pub struct InVirtualTime<E> {
     folder: PathBuf,
     /// The virtual time after which a run is aborted.
     limit: Duration,
+    call_budget: Option<u64>,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
     tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
@@ -137,6 +138,7 @@ pub fn in_virtual_time<E: JudgedApart>(
         } else {
             FreshCopy::Absent
         })),
+        call_budget: plan.call_budget(),
         value_limit: plan.value_limit(),
         value_bytes_max: Arc::default(),
         audit: audit.clone(),
@@ -346,6 +348,7 @@ impl<E: Subject> InVirtualTime<E> {
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
         recipe.is_trial = extras.is_trial;
         recipe.patience = extras.patience.or(Some(trial::PATIENCE));
+        recipe.call_budget = self.call_budget;
         recipe.fresh_copy = self.fresh_copy(&recipe, stop)?;
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the

@@ -23,6 +23,7 @@ use super::{snapshots, spool};
 use crate::embedded;
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short};
 use crate::interference::{Interference, killed_from_outside};
+use crate::platform::hosts::node_on;
 use crate::platform::pinned::Pinned;
 
 /// The ending of a world whose run was complete.
@@ -77,6 +78,12 @@ pub(super) fn run_and_judge(
     if ending != COMPLETE {
         let why = match ending {
             Ending::TimeLimit => format!("{ending}; raise --run-timeout"),
+            Ending::Busy { host, activity } => {
+                let node = node_on(host).map_or("a node".to_owned(), |it| it.to_string());
+                format!(
+                    "the run reached its limit of work, because {node} kept {activity}; if that is normal, raise --run-timeout"
+                )
+            }
             _ => format!("{ending} {}", last_log_line(folder)),
         };
         return judge_unfinished(recipe, folder, why.trim_end().to_owned(), stop_judge);
@@ -152,15 +159,17 @@ fn judge_unfinished(
     why: String,
     stop: &dyn Fn() -> bool,
 ) -> Result<JudgedRun, String> {
-    let has_history = recipe.script.is_none() && folder.join(spool::FILE).exists();
-    if !has_history || judge(recipe, folder, stop).is_err() {
+    if !spool::exists(folder) || judge(recipe, folder, stop).is_err() {
         return Err(why);
     }
 
     let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
     let verdict = &mut judged.run.outcomes.verdict;
-    if verdict.answer() != Answer::Invalid {
-        *verdict = cut_short(why);
+    match verdict.answer() {
+        Answer::Invalid => {}
+        // This must not look as if the script had lost its failure.
+        _ if recipe.script.is_some() => return Err(why),
+        _ => *verdict = cut_short(why),
     }
     Ok(judged)
 }

@@ -71,6 +71,9 @@ pub(crate) struct Recipe {
     /// How long a thread may compute without a system call, if that is less than usual.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) patience: Option<Duration>,
+    /// The limit on the nodes' work. Worlds before version 8 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) call_budget: Option<u64>,
     /// What clients do and which faults occur, if that is less than the plan provides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) script: Option<Script>,
@@ -201,6 +204,7 @@ impl Recipe {
             run: Run::Plan(run),
             limit,
             patience: None,
+            call_budget: None,
             script: None,
             branches: Vec::new(),
             fresh_copy: FreshCopy::Absent,
@@ -542,6 +546,7 @@ impl Recipe {
         let world = self.expected.iter().cloned().fold(world, World::expect);
         let world = self.branches.iter().cloned().fold(world, World::branch);
         let world = self.patience.into_iter().fold(world, World::patience);
+        let world = self.call_budget.into_iter().fold(world, World::call_budget);
         let world = if self.listens {
             world.journal(format!("{}/{JOURNAL}", self.seed))
         } else {

@@ -1,13 +1,19 @@
-//! Saves the history of a run while it grows. A world that is stopped leaves nothing but its files.
+//! Saves the history and the violations of a run while it goes on. A world that is stopped leaves nothing but its files.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use tribunal_checkers::Verdict;
 use tribunal_histories::EventRecord;
 
+use super::inner::from_outside;
+
 /// The file with the events so far. A run that reaches its end removes it.
-pub(super) const FILE: &str = "unfinished.json";
+const FILE: &str = "unfinished.json";
+
+/// The file with the violations that the history does not show.
+const VIOLATIONS: &str = "violations.json";
 
 /// The least virtual time between two writes.
 const INTERVAL_US: u64 = 250_000;
@@ -18,12 +24,25 @@ pub(crate) struct Spool {
     /// The number of events in it.
     saved: usize,
     saved_us: u64,
+    has_violations: bool,
+}
+
+/// The remains of a run that has not ended.
+pub struct Unfinished {
+    pub(crate) events: Vec<EventRecord>,
+    pub(crate) violations: Vec<Verdict>,
+}
+
+fn path(seed: u64, name: &str) -> PathBuf {
+    Path::new(tribunal_virtual_time::FOLDER)
+        .join(seed.to_string())
+        .join(name)
 }
 
 impl Spool {
-    pub(crate) fn is_due(&self, now_us: u64) -> bool {
+    pub(crate) fn is_due(&self, now_us: u64, has_violations: bool) -> bool {
         // The clock starts again after the setup.
-        now_us.abs_diff(self.saved_us) >= INTERVAL_US
+        now_us.abs_diff(self.saved_us) >= INTERVAL_US || has_violations && !self.has_violations
     }
 
     /// Appends those of a run's events that are new.
@@ -33,29 +52,56 @@ impl Spool {
         events: &[EventRecord],
         now_us: u64,
     ) -> io::Result<()> {
+        self.saved_us = now_us;
         let Some(new @ [_, ..]) = events.get(self.saved..) else {
             return Ok(());
         };
-        (self.saved, self.saved_us) = (events.len(), now_us);
+        self.saved = events.len();
 
-        let path = Path::new(tribunal_virtual_time::FOLDER)
-            .join(seed.to_string())
-            .join(FILE);
-        let mut file = File::options().create(true).append(true).open(path)?;
+        let mut file = File::options()
+            .create(true)
+            .append(true)
+            .open(path(seed, FILE))?;
         file.write_all(&serde_json::to_vec(new)?)
+    }
+
+    /// Saves the violations that have ended the workload, once.
+    pub(crate) fn save_violations(
+        &mut self,
+        seed: u64,
+        violations: impl FnOnce() -> Vec<Verdict>,
+    ) -> io::Result<()> {
+        if std::mem::replace(&mut self.has_violations, true) {
+            return Ok(());
+        }
+        fs::write(path(seed, VIOLATIONS), serde_json::to_vec(&violations())?)
     }
 }
 
-/// Reads the events of an unfinished run, and removes their file. The last write may be incomplete.
-pub(super) fn take(folder: &Path) -> Option<Vec<EventRecord>> {
-    let bytes = fs::read(folder.join(FILE)).ok()?;
+/// Returns whether a folder has the remains of a run.
+pub(super) fn exists(folder: &Path) -> bool {
+    [FILE, VIOLATIONS].iter().any(|it| folder.join(it).exists())
+}
+
+/// Reads the remains of a run, and removes their files. The last write may be incomplete.
+pub(super) fn take(folder: &Path) -> Option<Unfinished> {
+    if !exists(folder) {
+        return None;
+    }
+    let [events, violations] =
+        [FILE, VIOLATIONS].map(|it| fs::read_to_string(folder.join(it)).unwrap_or_default());
     remove(folder);
 
-    let writes = serde_json::Deserializer::from_slice(&bytes).into_iter::<Vec<EventRecord>>();
-    Some(writes.map_while(Result::ok).flatten().collect())
+    let writes = serde_json::Deserializer::from_str(&events).into_iter::<Vec<EventRecord>>();
+    Some(Unfinished {
+        events: writes.map_while(Result::ok).flatten().collect(),
+        violations: serde_json::from_str(&from_outside(&violations, folder)).unwrap_or_default(),
+    })
 }
 
 pub(super) fn remove(folder: &Path) {
-    // A run without events has no file.
-    let _ = fs::remove_file(folder.join(FILE));
+    for name in [FILE, VIOLATIONS] {
+        // A run without events or violations has no such file.
+        let _ = fs::remove_file(folder.join(name));
+    }
 }

@@ -155,6 +155,10 @@ impl Steering {
         Ok(None)
     }
 
+    pub(crate) fn is_warming_up(&self) -> bool {
+        !matches!(self.phase, Phase::Faults)
+    }
+
     /// Adds the faults of a run that has ended to its feedback.
     pub(crate) fn classify(&mut self, allowed: &AllowedFaults, faults: &[(u64, Fault)]) {
         let failover_us = self.feedback.warm_up.and_then(|it| it.1.failover_us);

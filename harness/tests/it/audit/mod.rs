@@ -9,6 +9,7 @@ mod crash_dumps;
 mod custom;
 #[cfg(target_os = "linux")]
 mod databases;
+mod endless;
 pub(crate) mod file;
 mod first_run;
 mod hosts;

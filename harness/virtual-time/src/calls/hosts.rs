@@ -35,6 +35,7 @@ impl Supervisor {
                 self.processes.get_mut(&process).ok_or(Errno::ESRCH)?.host = host;
                 self.journal_stderr(process, process);
                 self.kernel.power_on(host);
+                self.note_start(host);
             }
             Order::GiveAddress { host, address } => {
                 self.kernel.network.give_address(host, address);

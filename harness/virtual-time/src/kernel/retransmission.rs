@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use super::network::{LinkEnds, SENT_AGAIN};
 use super::{Event, Kernel, ObjectId, Packet, SECOND, Time};
 
 /// Limit on the time between two attempts. Linux has two minutes, which would outlast most runs.

@@ -190,7 +190,7 @@ impl Supervisor {
         }
 
         call.again = Some(wait.until);
-        thread.busy_weight = 0;
+        (thread.busy_weight, thread.repeats) = Default::default();
         thread.stopped = Stopped::AtCall(call, registers);
         if is_interrupted {
             thread.is_interrupted = true;

@@ -7,14 +7,19 @@
 use nix::libc;
 
 use super::Supervisor;
-use super::spin::OTHER_CALL;
+use super::spin::{DELAY_MAX, OTHER_CALL};
 use super::system::{self, Status, Until};
 use crate::calls::{Buffers, Call};
+use crate::draw::Digest;
 use crate::journal::Kind;
-use crate::kernel::CALL;
+use crate::kernel::{CALL, Time};
 
 /// After this many lines in one turn, a line counts as a call, so that a loop which only logs lets others run.
 const FREE_LINES: u32 = 1000;
+
+/// A thread that has repeated itself this often without blocking waits in a loop. Each further line takes a step longer.
+const FREE_REPEATS: u64 = 64;
+const REPEAT_STEP: Time = 20_000;
 
 /// The most bytes of one write that are looked at.
 const BYTES_MAX: usize = 1 << 16;
@@ -33,6 +38,37 @@ fn has_timestamp(line: &[u8]) -> bool {
     let first = shape.iter().skip_while(|byte| b"[( ".contains(byte));
     let after_seconds = first.skip_while(|byte| **byte == b'0');
     has(b"0:00:00") || has(b"0000000000") || after_seconds.take(4).eq(b".000")
+}
+
+/// The last few writes of a thread to its log.
+#[derive(Debug, Default)]
+pub(super) struct Repeats {
+    digests: [u64; 4],
+    /// The number of writes in a row that were among those before them.
+    count: u64,
+}
+
+impl Repeats {
+    /// Records a write, and returns how long it takes.
+    fn add(&mut self, line: &[u8]) -> Time {
+        // A timestamp reaches from the first digit to the next word.
+        let is_word = |pair: &[u8]| pair.iter().all(u8::is_ascii_alphabetic);
+        let after_time = || {
+            let first_digit = line.iter().position(u8::is_ascii_digit)?;
+            Some(first_digit + line[first_digit..].windows(2).position(is_word)?)
+        };
+        let start = has_timestamp(line).then(after_time).flatten();
+        let mut digest = Digest::default();
+        digest.add_bytes(&line[start.unwrap_or(0)..]);
+
+        if self.digests.contains(&digest.0) {
+            self.count += 1;
+        } else {
+            self.digests.rotate_left(1);
+            (self.digests[0], self.count) = (digest.0, 0);
+        }
+        DELAY_MAX.min(self.count.saturating_sub(FREE_REPEATS) * REPEAT_STEP)
+    }
 }
 
 impl Supervisor {
@@ -70,16 +106,24 @@ impl Supervisor {
         self.calls += 1;
         self.note_writing(call);
         self.add_to_trace(call, 0);
+        let mut delay = 0;
         if let Some(bytes) = &bytes {
             self.journal(call.process, Kind::Output, 0, bytes);
             self.note_log_write(call.process);
+            self.count_line(call.process, bytes);
+            if !self.watches(id) {
+                delay = self
+                    .threads
+                    .get_mut(&id)
+                    .map_or(0, |it| it.repeats.add(bytes));
+            }
         }
         if bytes.as_deref().is_some_and(has_timestamp) {
             self.clock.refund_reading();
         }
         self.clock.allow_free_readings(self.is_go(call.process));
 
-        let is_free = earlier < FREE_LINES && !self.threads[&id].is_throttled();
+        let is_free = earlier < FREE_LINES && delay == 0 && !self.threads[&id].is_throttled();
         let cause = bytes.as_ref().and_then(|it| self.debug_output(call, it));
         if (bytes.is_none() || !is_free || cause.is_some()) && !self.complete_call(id) {
             return false;
@@ -105,6 +149,9 @@ impl Supervisor {
         if !is_free {
             self.throttle(id, OTHER_CALL * u64::from(earlier + 1));
         }
+        if delay > 0 && self.can_run(id) {
+            self.hold_thread(id, self.kernel.now + delay);
+        }
         false
     }
 
@@ -123,6 +170,24 @@ impl Supervisor {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_repeated_line_takes_time() {
+        let time_of = |line: fn(u64) -> String| {
+            let mut repeats = Repeats::default();
+            (0..500).map(|it| repeats.add(line(it).as_bytes())).last()
+        };
+
+        assert_eq!(
+            time_of(|it| format!("08:00:01.{it:03} waiting")),
+            Some(DELAY_MAX)
+        );
+        assert_eq!(time_of(|it| format!("applied entry {it}")), Some(0));
+        assert_eq!(
+            time_of(|it| format!("08:00:01.000 applied entry {it}")),
+            Some(0)
+        );
+    }
 
     #[test]
     fn timestamps_of_common_loggers_are_recognised() {

@@ -5,6 +5,7 @@ use std::os::fd::RawFd;
 
 use super::loops::Loop;
 use super::nodes::{LateSync, LockBreakpoints};
+use super::output::Repeats;
 use crate::abi::Statfs;
 use crate::arch::Registers;
 use crate::calls::{Arrival, Call, Refusal, RefusalCounts, Timeout, aio};
@@ -188,6 +189,7 @@ impl Thread {
             has_spun: false,
             busy_weight: 0,
             shutdown_yields: 0,
+            repeats: Repeats::default(),
         }
     }
 }

@@ -14,6 +14,7 @@ use nix::libc;
 
 use super::log::log;
 use super::loops::{self, Loop, NoLoop};
+use super::nodes::Task;
 use super::process::Spin;
 use super::{Awaited, Supervisor, Thread, Wait};
 use crate::calls::Call;
@@ -32,6 +33,9 @@ const PAUSES_PER_MOVE: u32 = 8;
 /// The rounds for which a known loop is followed.
 const ROUNDS: usize = 5;
 
+/// Finding a loop costs as much as this many calls for each of its steps.
+const CALLS_PER_STEP: u64 = 20;
+
 /// A process is expected to return to a loop for this many calls.
 const RECENT_CALLS: u64 = 100;
 
@@ -42,7 +46,7 @@ const YIELD: u64 = 1024;
 
 /// Once the calls of a thread since it last blocked weigh this much, each is delayed by the excess, in nanoseconds.
 const FREE_WEIGHT: u64 = 1 << 18;
-const DELAY_MAX: Time = 500_000;
+pub(super) const DELAY_MAX: Time = 500_000;
 
 /// In a shutdown, each yield after this many in a row takes one step longer than the one before.
 const FREE_YIELDS: u64 = 16;
@@ -80,7 +84,9 @@ impl Supervisor {
     /// Parks the running thread, which has been in a loop `since` some time, or from now on.
     pub(super) fn park(&mut self, id: i32, found: Loop, since: Option<Time>) {
         self.end_turn();
-        let process = self.processes.get_or_default(self.threads[&id].process);
+        let process = self.threads[&id].process;
+        self.count_work(process, Task::Spin, CALLS_PER_STEP * found.steps as u64);
+        let process = self.processes.get_or_default(process);
         process.last_loop = Some((found.steps, process.calls));
         log!(self, Debug, "park thread {id}, which spins");
         self.digest.add(found.steps as u64);

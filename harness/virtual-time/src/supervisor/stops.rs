@@ -8,6 +8,7 @@ use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
 use super::log::log;
+use super::nodes::Task;
 use super::signals::SignalSets;
 use super::system::{self, Status, Until};
 use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, start};
@@ -101,6 +102,7 @@ impl Supervisor {
             }
             thread.stopped = Stopped::AtCall(call, registers);
         }
+        self.count_work(call.process, Task::Call(call.number), 1);
         self.throttle(call.thread, self.weight_of(&call));
         if is_shutting_down {
             self.throttle_shutdown(&call);

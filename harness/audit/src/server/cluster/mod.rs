@@ -9,6 +9,7 @@
 //! | [`Clients`] | the clients' processes, their operations in flight, and test commands |
 //! | [`Faults`] | the active faults, changes of members, and bootstraps |
 
+mod checkpoints;
 mod clients;
 mod context;
 mod faults;
@@ -47,6 +48,7 @@ pub(super) struct Cluster {
     triggers: Option<CallTriggers>,
     steering: Steering,
     spool: Spool,
+    checks: checkpoints::Checks,
     last_poll: Instant,
 }
 
@@ -65,6 +67,7 @@ impl Cluster {
             triggers: None,
             steering: Steering::default(),
             spool: Spool::default(),
+            checks: checkpoints::Checks::default(),
         })
     }
 }

@@ -19,21 +19,6 @@ use tribunal_virtual_time::nodes::retime;
 
 use super::Cluster;
 use super::recovery::patience::await_health;
-use crate::Time;
-
-impl Cluster {
-    /// Saves the history so far, if the run is in a world.
-    fn save_history(&mut self) {
-        let run = &mut self.run;
-        if run.plan.time == Time::Virtual
-            && run.has_begun
-            && self.recovered.checked_events.is_none()
-        {
-            let saved = self.spool.save(run.seed, run.log.events(), run.now_us());
-            run.ok_or_abort(saved.map_err(|error| format!("cannot save the history: {error}")));
-        }
-    }
-}
 
 impl SystemUnderTest for Cluster {
     fn declarations(&self) -> Declarations {
@@ -87,9 +72,7 @@ impl SystemUnderTest for Cluster {
     fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
         self.poll_if_due();
         self.clients.note_begun(&mut self.run);
-        if self.spool.is_due(self.run.now_us()) {
-            self.save_history();
-        }
+        self.checkpoint_if_due();
         self.nodes.follow_logs(&self.run);
         let ended = self.clients.poll_commands(&mut self.run, &mut self.nodes);
         if !ended.is_empty() {
@@ -114,7 +97,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
-        self.save_history();
+        self.checkpoint();
         if self.sabotage.keeps_nodes_down {
             return;
         }

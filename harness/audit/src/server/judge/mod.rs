@@ -34,7 +34,9 @@ use self::cleanup::tidy;
 use self::output::JudgedOutput;
 use self::programs::Programs;
 pub(super) use self::programs::check_again;
-pub(super) use self::running::{dump_running, history_so_far, is_violated_so_far};
+pub(super) use self::running::{
+    dump_running, history_so_far, is_violated_so_far, violations_so_far,
+};
 use self::stored::JudgedFiles;
 use self::success::{Failures, succeeded};
 use super::ablation::EvidenceSource;

@@ -4,21 +4,23 @@ use std::fs;
 use std::path::{Component, Path};
 use std::time::Instant;
 
-use tribunal_checkers::Answer;
 use tribunal_checkers::properties::events::{EventChecker, EventReader, ReplicaPosition};
+use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::{history_of, level};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_histories::{EventRecord, History, NodeId};
 
 use super::programs::{Programs, request};
-use super::{is_command, output, redelivery};
+use super::{collected, is_command, output, redelivery};
 use crate::config::topology::Addresses;
 use crate::embedded;
+use crate::events::JudgedEvents;
 use crate::platform::copy::copy_folder;
 use crate::server::crash_copies::{BYTES_MAX, Source};
 use crate::server::keyed::Output;
 use crate::server::logs::lines::Line;
 use crate::server::plan::Plan;
+use crate::server::violations::{Violation, Violations};
 
 /// State limit for a check during a run. The judge decides harder histories afterwards.
 const STATES_MAX: u64 = 100_000;
@@ -61,6 +63,23 @@ pub(crate) fn is_violated_so_far(plan: &Plan, events: &[EventRecord], lines: &[L
     !ModelTraits::of(plan.workload.model).accumulates
         && level::check(&history, &request, plan.level.as_ref(), &|| false).answer()
             == Answer::Invalid
+}
+
+/// Returns the verdicts on the violations that a run has apart from its history, starting with the `recorded` ones.
+pub(crate) fn violations_so_far(
+    plan: &Plan,
+    recorded: Violations,
+    events: &JudgedEvents,
+    lines: &[Line],
+) -> Vec<Verdict> {
+    let mut violations = recorded;
+    if events.is_violated() {
+        violations.take_from(collected(|it| events.add_verdicts(it)));
+    }
+    for (phase, violation) in output::judge(&plan.settings.output, lines, &[], true).violations {
+        violations.add(phase, violation);
+    }
+    violations.iter().map(Violation::verdict).collect()
 }
 
 /// Dumps copies of the files of running nodes, and returns how far each has come. A dump that fails shows nothing.

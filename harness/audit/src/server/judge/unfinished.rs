@@ -8,16 +8,17 @@ use tribunal_engine::investigate::regression::Symptom;
 use tribunal_engine::judge::anomaly::involved;
 use tribunal_engine::judge::{Outcomes, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
-use tribunal_histories::{EventRecord, History, Outcome};
+use tribunal_histories::{History, Outcome};
 
 use super::programs::check_again;
 use super::running::history_so_far;
 use crate::ending::{STOPPED, cut_short};
 use crate::server::plan::Plan;
+use crate::world::Unfinished;
 
-/// Returns a run that is invalid if these events have a violation, and otherwise unknown.
-pub(crate) fn judge(plan: &Plan, seed: u64, events: Vec<EventRecord>) -> Outcomes {
-    let history = history_so_far(plan, events);
+/// Returns a run that is invalid if it has recorded a violation, and otherwise unknown.
+pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
+    let history = history_so_far(plan, run.events);
     let violation = |name: &str| {
         let table = plan.settings.tables.checker.get(name);
         let needs_end = match table {
@@ -34,6 +35,7 @@ pub(crate) fn judge(plan: &Plan, seed: u64, events: Vec<EventRecord>) -> Outcome
     };
 
     let mut parts = Vec::from_iter(plan.checkers().into_iter().filter_map(violation));
+    parts.extend(run.violations);
     parts.push(cut_short(STOPPED.to_owned()));
     let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
     run.violated = Symptom::of_run(&run).unwrap_or_default().property;

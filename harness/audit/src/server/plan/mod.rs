@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::process::Signal;
 use tribunal_checkers::Limits;
@@ -86,6 +87,8 @@ pub struct Plan {
     pub without_evidence: Option<EvidenceSource>,
     /// True if a failure may be excused, so that a run must go on after it.
     pub has_accepted_failures: bool,
+    /// The time by which a run may exceed its limit.
+    pub run_timeout: Duration,
     /// True if one of those failures is a stale read.
     pub accepts_stale_reads: bool,
     /// What all runs leave out.

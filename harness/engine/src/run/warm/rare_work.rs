@@ -11,6 +11,8 @@ pub(super) struct RareWork {
     nodes: Vec<NodeWork>,
     /// The number of updates at the last sample.
     pub(super) sampled: u64,
+    /// The number of samples in which any node had changed a file.
+    changed_samples: u64,
 }
 
 #[derive(Debug)]
@@ -32,6 +34,8 @@ impl RareWork {
             episodes: Vec::new(),
         }));
 
+        let before = self.nodes.iter().map(|node| &node.file_changes);
+        self.changed_samples += u64::from(before.ne(file_changes));
         for (node, count) in self.nodes.iter_mut().zip(file_changes) {
             if std::mem::replace(&mut node.file_changes, *count) == *count {
                 node.quiet += 1;
@@ -40,6 +44,11 @@ impl RareWork {
             }
         }
         self.sampled = updates;
+    }
+
+    /// Returns whether files have changed in at least a third of the samples, so that episodes run together.
+    pub(super) fn is_frequent(&self) -> bool {
+        3 * self.changed_samples * SAMPLE_EVERY > self.sampled
     }
 
     fn episodes(&self) -> &[u64] {

@@ -172,6 +172,7 @@ impl WarmUp {
 
         load.rest_all();
         self.profile.rare_work_every = self.rare_work.period();
+        self.profile.changes_files_often = self.rare_work.is_frequent();
         self.profile.updates = load.updates;
         self.profile.operations = load.begun;
         Some(self.profile)

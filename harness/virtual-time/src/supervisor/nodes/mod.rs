@@ -15,6 +15,7 @@
 //! | `timers` | learns the timeouts that nodes set |
 //! | `preemption` | holds threads between two instructions |
 //! | `locks`, `lock_sites` | let traps fire at the locks of programs |
+//! | `work` | ends a run whose nodes are too busy |
 
 mod access;
 mod files;
@@ -27,6 +28,7 @@ mod preemption;
 mod sight;
 mod timers;
 mod traps;
+mod work;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -43,6 +45,7 @@ use self::outside::OutsideFiles;
 use self::points::{Point, Shapes};
 use self::preemption::Preemption;
 use self::traps::Traps;
+pub(super) use self::work::Task;
 use super::{Awaited, Supervisor, Wait};
 use crate::World;
 use crate::calls::{Call, errno};
@@ -81,6 +84,7 @@ pub(crate) struct Nodes {
     timers: timers::Timers,
     preemption: Preemption,
     locks: locks::Locks,
+    work: Option<work::Work>,
     /// The signals of which processes have died during the test. A host that takes no faults is not among the `nodes`.
     deaths: BTreeSet<(Host, i32)>,
     logs: logs::WatchedLogs,
@@ -138,6 +142,7 @@ impl Nodes {
             timers: timers::Timers::default(),
             preemption: Preemption::default(),
             locks: locks::Locks::default(),
+            work: world.call_budget.map(work::Work::new),
             deaths: BTreeSet::new(),
             logs: logs::WatchedLogs::default(),
         }

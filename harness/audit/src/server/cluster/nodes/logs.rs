@@ -10,6 +10,7 @@ use tribunal_virtual_time::nodes::{log_writes, watch_log};
 use super::Nodes;
 use crate::Time;
 use crate::events::EventTail;
+use crate::events::JudgedEvents;
 use crate::platform::hosts::host_of_node;
 use crate::server::cluster::context::RunContext;
 use crate::server::logs::lines::{Life, Line};
@@ -105,6 +106,11 @@ impl Nodes {
         let usual = self.log_lengths.rate(node, 0..calm_us);
         self.log_lengths.rate(node, since_us..run.now_us())
             >= LOOP_BYTES_PER_S.max(LOOP_FACTOR * usual)
+    }
+
+    /// Judges the protocol events that have been read so far.
+    pub(crate) fn judged_events(&self) -> JudgedEvents {
+        self.events.judged()
     }
 
     /// Reads the newest protocol events, and returns how far each replica has come.

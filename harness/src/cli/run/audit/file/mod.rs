@@ -188,7 +188,7 @@ pub(crate) struct Args {
     #[serde(default)]
     has_accepted_failures: bool,
 
-    /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
+    /// Stop a run that exceeds its time limit by this much, or whose nodes flood each other. It is then never valid
     #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
     run_timeout: Duration,

@@ -427,6 +427,7 @@ impl Args {
                 },
                 without_evidence: self.without_evidence,
                 has_accepted_failures: self.has_accepted_failures,
+                run_timeout: self.run_timeout,
                 accepts_stale_reads: self.load.accepts_stale_reads,
                 omissions,
                 trial: None,
