@@ -41,6 +41,9 @@ pub struct Profile {
     pub recovery_us: Option<u64>,
     /// The updates between two snapshots, log rotations or other changes of a node's list of files.
     pub rare_work_every: Option<u64>,
+    /// True if such changes come too often to be counted.
+    #[serde(default)]
+    pub changes_files_often: bool,
     /// The waits of all nodes' threads in an idle second. They are a measure of what waiting costs.
     pub idle_waits_per_s: u64,
     /// The size of the largest value that the system accepts, or 0 if no large value was written.

@@ -37,7 +37,11 @@ impl Report<'_> {
 
         if self.failures.is_empty() && !searched.faults.possible.is_empty() {
             let can_be_long = conclusion.subjects.iter().any(|it| it.can_warm_up);
-            self.add_untried(&searched.faults, can_be_long);
+            self.add_untried(
+                &searched.faults,
+                can_be_long,
+                untried_snapshot(searched, conclusion),
+            );
             self.searched_faults = searched.faults.clone();
         }
 
@@ -64,13 +68,14 @@ impl Report<'_> {
         }
     }
 
-    fn add_untried(&mut self, faults: &FaultCoverage, can_be_long: bool) {
+    fn add_untried(&mut self, faults: &FaultCoverage, can_be_long: bool, snapshot: Option<String>) {
         let untried = Vec::from_iter(faults.untried().into_iter().map(describe));
         let kinds = self.facts.extract_if(.., |it| it.label == NOT_TRIED).last();
         let lines = [
             kinds.map(|it| it.text),
             untried_scenarios(faults, &untried),
             untried_timer(faults, can_be_long),
+            snapshot,
         ];
         let lines = Vec::from_iter(lines.into_iter().flatten());
         if !lines.is_empty() {
@@ -103,6 +108,22 @@ fn untried_scenarios(faults: &FaultCoverage, untried: &[String]) -> Option<Strin
     let possible = counted(faults.possible.len() as u64, "fault scenario");
     let link = if count == 1 { ":" } else { ", such as" };
     Some(format!("{count} of {possible}{link} {first}"))
+}
+
+/// Says that no replica was seen to install a snapshot. Without protocol events, only a lack of new files shows that.
+fn untried_snapshot(searched: &Searched, conclusion: &Conclusion) -> Option<String> {
+    let sign = if let Some(events) = &conclusion.totals.evidence.events {
+        (events.installed_snapshots == 0).then_some("no `snapshot` event showed one")
+    } else {
+        let mut profiles = searched.profiles.iter().map(|it| it.1);
+        let has_replicas = profiles.clone().any(|it| it.failover_us.is_some());
+        let has_new_files =
+            profiles.any(|it| it.changes_files_often || it.rare_work_every.is_some());
+        (has_replicas && !has_new_files).then_some("no node created files")
+    }?;
+    Some(format!(
+        "the installation of a snapshot: {sign}; if the server has snapshots, take one every 10 entries"
+    ))
 }
 
 /// Names the shortest timeout that some outages have not outlasted.
@@ -176,6 +197,7 @@ fn learned(profile: &Profile) -> String {
         None => format!("no {what} seen"),
     };
     let rare_work = match profile.rare_work_every {
+        _ if profile.changes_files_often => "new files every few updates".to_owned(),
         Some(every) => format!("new files every {}", counted(every, "update")),
         None => format!(
             "no snapshot or log rotation seen in {}",
