@@ -36,9 +36,8 @@ pub const CORPUS_VERSION: u32 = 2;
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
-/// If there are warm runs, one in this many starts with empty disks.
-const COLD_EVERY: u64 = 16;
-const SELF_DRIVEN_COLD_EVERY: u64 = 4;
+/// If there are warm runs, one in this many starts with empty disks, for the bugs at the first entries of a log.
+const COLD_EVERY: u64 = 3;
 
 /// The most warm-ups in a row that are replaced because their first run has failed. After these, all runs probably fail.
 const REPLACEMENTS_MAX: usize = 4;
@@ -174,8 +173,6 @@ pub(super) struct Brancher {
     continuations: u64,
     /// The number of batches in a row whose first run has failed.
     failed_batches: usize,
-    /// True if warm-ups have no operations. Such nodes may do all their work soon after they start.
-    is_self_driven: bool,
     draw: Draw,
 }
 
@@ -197,7 +194,6 @@ impl Brancher {
             fresh: 0,
             batches: 0,
             failed_batches: 0,
-            is_self_driven: false,
         }
     }
 
@@ -214,8 +210,6 @@ impl Brancher {
         // A search over a range is meant to get through it.
         let every = if self.seeds.end < u64::MAX {
             2
-        } else if self.is_self_driven {
-            SELF_DRIVEN_COLD_EVERY
         } else {
             COLD_EVERY
         };
@@ -286,7 +280,6 @@ impl Brancher {
         } else {
             0
         };
-        self.is_self_driven = feedback.warm_up.is_some_and(|it| it.1.operations == 0);
         if feedback.warm_up.is_none() || (1..=REPLACEMENTS_MAX).contains(&self.failed_batches) {
             self.batch = None;
         }
@@ -490,7 +483,7 @@ mod tests {
         }
 
         let mut warm_ups: Vec<_> = lineages.iter().filter_map(Lineage::warm_up).collect();
-        assert_eq!(warm_ups.len(), 56);
+        assert_eq!(warm_ups.len(), 40);
         warm_ups.dedup();
         assert_eq!(warm_ups.len(), 3);
         assert!(lineages.iter().any(|it| it.branches().len() > 1));
