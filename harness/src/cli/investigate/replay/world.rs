@@ -185,9 +185,12 @@ pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyho
 
     let mut publisher =
         Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
-    let timeline = timeline::read(&folder)
-        .ok()
-        .filter(|_| again.is_identical == Some(true));
+    // An audit that was interrupted has not built the timeline of its failure.
+    let is_invalid = again.judged.run.outcomes.verdict.answer() == Answer::Invalid;
+    let timeline = match again.is_identical {
+        Some(true) if is_invalid => world::timeline(&folder, &interrupted).ok(),
+        _ => None,
+    };
     let mut report = of_world(
         &mut publisher,
         &again.judged,
