@@ -10,7 +10,7 @@ use gimli::{
 };
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol};
 
-use super::snapshot::MapsLine;
+use super::maps::MapsLine;
 use crate::arch::{Registers, decode, dwarf};
 use crate::memory::Ptr;
 

@@ -9,7 +9,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-use super::snapshot::MapsLine;
+use super::maps::MapsLine;
 use super::{Supervisor, start, system};
 use crate::Gap;
 use crate::arch::{Sites, feature_queries};

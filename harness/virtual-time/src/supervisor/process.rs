@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::os::fd::RawFd;
 
+use super::log_lines::Repeats;
 use super::loops::Loop;
 use super::nodes::{LateSync, LockBreakpoints};
-use super::output::Repeats;
 use crate::abi::Statfs;
 use crate::arch::Registers;
 use crate::calls::{Arrival, Call, Refusal, RefusalCounts, Timeout, aio};

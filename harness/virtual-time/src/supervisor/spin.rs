@@ -46,7 +46,7 @@ const YIELD: u64 = 1024;
 
 /// Once the calls of a thread since it last blocked weigh this much, each is delayed by the excess, in nanoseconds.
 const FREE_WEIGHT: u64 = 1 << 18;
-pub(super) const DELAY_MAX: Time = 500_000;
+const DELAY_MAX: Time = 500_000;
 
 /// In a shutdown, each yield after this many in a row takes one step longer than the one before.
 const FREE_YIELDS: u64 = 16;

@@ -14,8 +14,8 @@ use super::breakpoints::open_memory;
 use super::moment::root_and_program;
 use crate::arch::register_file::RegisterFile;
 use crate::arch::{ELF_MACHINE, GENERAL_REGISTERS, page_size};
+use crate::supervisor::maps::MapsLine;
 use crate::supervisor::program_name;
-use crate::supervisor::snapshot::MapsLine;
 
 const CHUNK: usize = 1 << 16;
 

@@ -21,7 +21,7 @@ use crate::calls::Call;
 use crate::hosts::Host;
 use crate::kernel::Time;
 use crate::nodes::Hit;
-use crate::supervisor::snapshot::MapsLine;
+use crate::supervisor::maps::MapsLine;
 use crate::supervisor::{Supervisor, start, system};
 
 /// A site is without its breakpoint for this long after a visit. Otherwise, a busy lock would slow the run down.

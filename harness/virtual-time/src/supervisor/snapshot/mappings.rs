@@ -15,6 +15,7 @@ use super::{linux, unsupported};
 use crate::arch::{injected, page_size};
 use crate::memory;
 use crate::supervisor::batch::Batch;
+use crate::supervisor::maps::MapsLine;
 
 /// The most bytes that are read at once.
 const CHUNK: u64 = 4 << 20;
@@ -54,35 +55,7 @@ pub(super) struct Memory {
     kept: Vec<Range<u64>>,
 }
 
-/// The first line about a mapping: `7ffff7fc1000-7ffff7fc2000 rw-s 00000000 00:01 1034    /memfd:shared (deleted)`.
-pub(crate) struct Line<'a> {
-    pub(crate) range: Range<u64>,
-    pub(crate) access: &'a str,
-    pub(crate) offset: u64,
-    file: (u64, u64),
-    pub(crate) name: &'a str,
-}
-
-impl<'a> Line<'a> {
-    pub(crate) fn parse(line: &'a str) -> Option<Self> {
-        let number = |text| u64::from_str_radix(text, 16).ok();
-        let mut fields = line.splitn(6, ' ');
-        let (start, end) = fields.next()?.split_once('-')?;
-        let (access, offset) = (fields.next()?, number(fields.next()?)?);
-        let (major, minor) = fields.next()?.split_once(':')?;
-        let file = (
-            libc::makedev(number(major)? as u32, number(minor)? as u32),
-            fields.next()?.parse().ok()?,
-        );
-        Some(Self {
-            range: number(start)?..number(end)?,
-            access,
-            offset,
-            file,
-            name: fields.next().unwrap_or("").trim(),
-        })
-    }
-
+impl MapsLine<'_> {
     fn is_kept(&self) -> bool {
         self.name.starts_with("[v") || self.range.start == injected::ADDRESS
     }
@@ -167,7 +140,7 @@ impl Memory {
         for line in text.lines() {
             let mut words = line.split_whitespace();
             match words.next() {
-                _ if first.is_none() => (first, is_written) = (Line::parse(line), false),
+                _ if first.is_none() => (first, is_written) = (MapsLine::parse(line), false),
                 Some("Anonymous:" | "Swap:") => is_written |= words.next() != Some("0"),
                 Some("VmFlags:") => match first.take() {
                     Some(first) if first.is_kept() => saved.kept.push(first.range),
@@ -188,7 +161,10 @@ impl Memory {
     /// Adds the calls that replace the mappings of a program that has just started.
     pub(super) fn map(&self, process: i32, opened: &Opened, batch: &mut Batch) -> io::Result<()> {
         let maps = fs::read_to_string(format!("/proc/{process}/maps"))?;
-        let kept = maps.lines().filter_map(Line::parse).filter(Line::is_kept);
+        let kept = maps
+            .lines()
+            .filter_map(MapsLine::parse)
+            .filter(MapsLine::is_kept);
         if !kept.map(|line| line.range).eq(self.kept.iter().cloned()) {
             return unsupported(format!("the vDSO of process {process} has moved"));
         }
@@ -196,7 +172,7 @@ impl Memory {
         // The stack is at the end of the addresses that a program can use.
         let replaced = maps
             .lines()
-            .filter_map(Line::parse)
+            .filter_map(MapsLine::parse)
             .filter(|line| !line.is_kept());
         let end = replaced.map(|line| line.range.end).max().unwrap_or(0);
         let mut start = 0;
@@ -326,13 +302,13 @@ impl Mapping {
 
     /// Saves a mapping, given its first and last line in `smaps`. It needs the `pagemap` only if it has private pages.
     fn save(
-        line: Line<'_>,
+        line: MapsLine<'_>,
         last: &str,
         memory: &File,
         pagemap: Option<&File>,
         files: &mut Files,
     ) -> io::Result<Self> {
-        let Line {
+        let MapsLine {
             range,
             access,
             offset,

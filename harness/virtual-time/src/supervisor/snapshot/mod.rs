@@ -30,7 +30,6 @@ use serde::{Deserialize, Serialize};
 
 use self::files::Files;
 use self::image::ProcessImage;
-pub(super) use self::mappings::Line as MapsLine;
 use self::tree::Tree;
 use super::clock_page::ClockPage;
 use super::launch::{Reporter, help, launch};
