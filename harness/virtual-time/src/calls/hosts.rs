@@ -26,17 +26,21 @@ impl Supervisor {
         self.follow_date(host);
     }
 
+    /// Moves a process that has just started to a host, which has power from then on.
+    fn place_on_host(&mut self, process: i32, host: Host) -> Result<(), Errno> {
+        self.processes.get_mut(&process).ok_or(Errno::ESRCH)?.host = host;
+        self.journal_stderr(process, process);
+        self.kernel.power_on(host);
+        self.note_start(host);
+        Ok(())
+    }
+
     /// Carries out an order that a program has written to the file.
     pub(super) fn handle_order(&mut self, call: &Call, order: &[u8]) -> CallResult {
         // Disks and containers may move files.
         self.open_paths.clear();
         match serde_json::from_slice(order).map_err(|_| Errno::EINVAL)? {
-            Order::Place { process, host } => {
-                self.processes.get_mut(&process).ok_or(Errno::ESRCH)?.host = host;
-                self.journal_stderr(process, process);
-                self.kernel.power_on(host);
-                self.note_start(host);
-            }
+            Order::Place { process, host } => self.place_on_host(process, host)?,
             Order::GiveAddress { host, address } => {
                 self.kernel.network.give_address(host, address);
             }

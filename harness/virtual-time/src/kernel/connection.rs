@@ -220,9 +220,12 @@ impl Kernel {
         if let Some(peer) = stream.peer.filter(|_| stream.link == Link::Open) {
             // If a connection is closed while it has unread bytes, it is reset.
             let is_lost = !stream.incoming.is_empty() || socket.linger == Some(0);
-            let packet = if is_lost { Packet::Reset } else { Packet::End };
             let at = self.arrival(&stream, 0);
-            self.travel(peer, packet, at);
+            if is_lost {
+                self.abort(peer, at);
+            } else {
+                self.travel(peer, Packet::End, at);
+            }
             if socket.domain == libc::AF_UNIX {
                 self.finish(peer);
             }

@@ -134,6 +134,7 @@ mod tests {
         assert_eq!(kernel.read(second, 9), Err(Errno::EAGAIN));
 
         kernel.power_on(2);
+        run_until(&mut kernel, 21);
         assert_eq!(kernel.read(client, 9), Err(Errno::ECONNRESET));
         assert_eq!(kernel.read(second, 9), Err(Errno::ECONNREFUSED));
     }

@@ -117,6 +117,7 @@ impl Kernel {
 #[cfg(test)]
 mod tests {
     use nix::errno::Errno;
+    use nix::libc;
 
     use super::super::connection::tests::{connected_between, settle};
     use super::*;
@@ -142,6 +143,20 @@ mod tests {
         assert_eq!(kernel.now / 100_000_000, 72);
         settle(&mut kernel);
         assert_eq!(kernel.read(server, 9), Ok(b"old, new".to_vec()));
+    }
+
+    #[test]
+    fn nothing_is_sent_again_after_a_timeout() {
+        let (mut kernel, client, server) = connected_between(1, 2);
+        let options = &mut kernel.socket_mut(client).unwrap().options;
+        options.insert((libc::IPPROTO_TCP, libc::TCP_USER_TIMEOUT), 3000);
+        kernel.cut([(1, 2)]);
+        kernel.write(client, b"late").unwrap();
+        settle(&mut kernel);
+        assert_eq!(kernel.read(client, 9), Err(Errno::ETIMEDOUT));
+
+        kernel.cut([]);
+        assert_eq!(kernel.read(server, 9), Err(Errno::ECONNRESET));
     }
 
     #[test]

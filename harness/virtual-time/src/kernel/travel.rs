@@ -60,8 +60,19 @@ impl Kernel {
         self.set_error(id, error);
         if let (Some(peer), Some(stream)) = (peer, self.stream(id)) {
             let at = self.arrival(stream, 0);
-            self.travel(peer, Packet::Reset, at);
+            self.abort(peer, at);
         }
+    }
+
+    /// Sends a reset to the other end of a connection. What waits for a retransmission is never sent again.
+    pub(super) fn abort(&mut self, peer: ObjectId, at: Time) {
+        if self
+            .stream(peer)
+            .is_some_and(|it| it.link != Link::Connecting)
+        {
+            self.retransmissions.take(|id| id == peer);
+        }
+        self.travel(peer, Packet::Reset, at);
     }
 
     /// Returns the number on which the random decisions about the next packet from this end depend.
