@@ -43,14 +43,15 @@ pub(crate) fn walk(thread: i32, mut address: u64, steps: u64) -> Option<u64> {
     CODE.contains(&address).then_some(address)
 }
 
-/// Returns the target and the return address of everything that looks like a direct call.
+/// Returns the target and the return address of everything that looks like a direct call. For a call through a slot
+/// of the global offset table, that slot is the target.
 pub(crate) fn calls(code: &[u8], start: u64) -> impl Iterator<Item = (u64, u64)> {
-    let places = code.array_windows().zip(start + 5..);
+    let places = code.array_windows().zip(start + 6..);
     places.filter_map(|(bytes, next): (_, u64)| match *bytes {
-        [0xe8, a, b, c, d] => Some((
-            next.wrapping_add_signed(i32::from_le_bytes([a, b, c, d]).into()),
-            next,
-        )),
+        [_, 0xe8, a, b, c, d] | [0xff, 0x15, a, b, c, d] => {
+            let distance = i32::from_le_bytes([a, b, c, d]);
+            Some((next.wrapping_add_signed(distance.into()), next))
+        }
         _ => None,
     })
 }

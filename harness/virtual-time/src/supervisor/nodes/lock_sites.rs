@@ -114,8 +114,8 @@ fn go_sites(program: &object::File<'_>, base: u64) -> Option<Vec<LockSite>> {
     Some(sites)
 }
 
-/// Returns the addresses of the stubs through which a program calls the C library's unlocks.
-fn unlock_stubs(program: &object::File<'_>) -> Option<Vec<u64>> {
+/// Returns the slots of the global offset table through which a program calls the C library's unlocks.
+fn unlock_slots(program: &object::File<'_>) -> Option<Vec<u64>> {
     let symbols = program.dynamic_symbol_table()?;
     let is_unlock = |target| match target {
         RelocationTarget::Symbol(index) => {
@@ -127,22 +127,32 @@ fn unlock_stubs(program: &object::File<'_>) -> Option<Vec<u64>> {
     let relocations = program
         .dynamic_relocations()?
         .filter(|it| is_unlock(it.1.target()));
-    let slots = Vec::from_iter(relocations.map(|it| it.0));
+    Some(relocations.map(|it| it.0).collect())
+}
 
+/// Returns the targets of the calls that unlock: those slots, their stubs, and the functions of a static program.
+fn unlock_targets(program: &object::File<'_>) -> Vec<u64> {
+    let slots = unlock_slots(program).unwrap_or_default();
     let tables = program
         .sections()
         .filter(|it| it.name().is_ok_and(|name| name.starts_with(".plt")));
     let stubs = tables.flat_map(|it| decode::stubs(it.data().unwrap_or_default(), it.address()));
-    Some(
-        stubs
-            .filter(|it| slots.contains(&it.1))
-            .map(|it| it.0)
-            .collect(),
-    )
+    let mut targets = Vec::from_iter(stubs.filter(|it| slots.contains(&it.1)).map(|it| it.0));
+
+    let unlocks = program
+        .symbols()
+        .filter(|it| it.name().is_ok_and(|name| PTHREAD_UNLOCKS.contains(&name)));
+    targets.extend(
+        unlocks
+            .filter(|it| it.is_definition())
+            .map(|it| it.address()),
+    );
+    targets.extend(slots);
+    targets
 }
 
 fn pthread_sites(program: &object::File<'_>, base: u64) -> Option<Vec<LockSite>> {
-    let stubs = unlock_stubs(program).filter(|it| !it.is_empty())?;
+    let targets = Some(unlock_targets(program)).filter(|it| !it.is_empty())?;
     let text = program.section_by_name(".text")?;
     let symbols = program.symbols().chain(program.dynamic_symbols());
     let functions = symbols.filter(|it| it.kind() == SymbolKind::Text && it.size() > 0);
@@ -170,7 +180,7 @@ fn pthread_sites(program: &object::File<'_>, base: u64) -> Option<Vec<LockSite>>
     let calls = decode::calls(text.data().ok()?, text.address());
     Some(
         calls
-            .filter(|it| stubs.contains(&it.0))
+            .filter(|it| targets.contains(&it.0))
             .map(|it| it.1)
             .map(site)
             .collect(),
@@ -265,9 +275,15 @@ mod tests {
     #[needs(cc)]
     #[test]
     fn a_c_program_has_a_site_after_each_unlock() {
-        let found = sites(&["cc", "-pthread"], "threads.c");
         let source = include_str!("../../../tests/programs/threads.c");
-        assert_eq!(found.len(), source.matches("pthread_mutex_unlock(").count());
-        assert!(found[0].starts_with("unlocking in "), "{found:?}");
+        let unlocks = source.matches("pthread_mutex_unlock(").count();
+        assert_eq!(sites(&["cc", "-pthread"], "threads.c").len(), unlocks);
+        assert!(sites(&["cc", "-pthread", "-static"], "threads.c").len() >= unlocks);
+        if cfg!(target_arch = "x86_64") {
+            assert_eq!(
+                sites(&["cc", "-pthread", "-fno-plt"], "threads.c").len(),
+                unlocks
+            );
+        }
     }
 }
