@@ -24,6 +24,10 @@ pub(super) struct Bookkeeping {
     nodes: Unordered<BTreeMap<NodeId, Node>>,
     /// The nodes that have ever lost their disks.
     wiped: NodeSet,
+    /// The nodes that have reported any event. This only matters for files, which are not explored.
+    reporting: NodeSet,
+    /// The nodes that have reported `progress` since their start.
+    leaders: NodeSet,
     /// The first doubt about each follower.
     doubts: Unordered<BTreeMap<NodeId, Doubt>>,
 }
@@ -72,8 +76,9 @@ struct Progress {
 /// Adds nothing to the digest of a state if no node reports these events or loses its disk.
 impl Hash for Bookkeeping {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        if !self.nodes.is_empty() || !self.doubts.is_empty() || !self.wiped.is_empty() {
-            (&self.nodes, self.wiped, &self.doubts).hash(state);
+        let has_marks = !self.wiped.is_empty() || !self.leaders.is_empty();
+        if has_marks || !self.nodes.is_empty() || !self.doubts.is_empty() {
+            (&self.nodes, self.wiped, self.leaders, &self.doubts).hash(state);
         }
     }
 }
@@ -81,6 +86,8 @@ impl Hash for Bookkeeping {
 impl Bookkeeping {
     pub(super) fn restart(&mut self, node: NodeId, wiped: bool) {
         self.nodes.remove(&node);
+        // It may now run a version that does not report `progress`.
+        self.leaders.remove(node);
         if wiped {
             self.wiped.insert(node);
         }
@@ -96,6 +103,7 @@ impl Bookkeeping {
     ) -> Checked {
         use ProtocolEvent::{Paxos, Raft, Zab};
 
+        self.reporting.insert(at.node);
         match event {
             Raft(RaftEvent::CommitIndex { term, index }) => {
                 self.commit_index(cx, at, term, index)?
@@ -195,6 +203,7 @@ impl Bookkeeping {
 
     fn progress(&mut self, cx: &mut Context, at: Origin, now: Progress) -> Checked {
         cx.require_known(at, NodeSet::of(now.follower))?;
+        self.leaders.insert(at.node);
         let new = Follower {
             match_index: now.match_index,
             witness: DiagnosticOnly(at),
@@ -257,12 +266,13 @@ impl Bookkeeping {
         let raised_at = |doubt: &Doubt| doubt.0.origins.last().map_or(0, |at| at.time);
         let due = self.doubts.extract_if(.., |_, it| raised_at(it) <= time);
         let unexplained = due.filter(|(follower, _)| !self.wiped.contains(*follower));
-        let Some((_, doubt)) = unexplained.min_by_key(|(_, doubt)| raised_at(doubt)) else {
+        let Some((follower, doubt)) = unexplained.min_by_key(|(_, doubt)| raised_at(doubt)) else {
             return Ok(());
         };
 
         // A file may give the wiped node another name than its leader does.
-        if cx.cluster_size.is_none() && !self.wiped.is_empty() {
+        if cx.cluster_size.is_none() && !self.wiped.is_empty() && !self.reporting.contains(follower)
+        {
             cx.unchecked.count(SkippedCheck::ResetProgress);
             return Ok(());
         }
@@ -282,10 +292,12 @@ impl Bookkeeping {
         follower.map_or(0, |it| it.highest)
     }
 
-    /// Returns the followers whose match indexes have reached an index, if the leader of a term reports any.
+    /// Returns the followers whose match indexes have reached an index in a term, if their leader reports `progress`.
     pub(super) fn matching(&self, leader: NodeId, term: u64, index: u64) -> Option<NodeSet> {
-        let followers = self.followers(leader, term)?.iter();
+        let followers = self.followers(leader, term).into_iter().flatten();
         let matching = followers.filter(|(_, follower)| follower.highest >= index);
-        Some(matching.map(|(id, _)| *id).collect())
+        self.leaders
+            .contains(leader)
+            .then(|| matching.map(|(id, _)| *id).collect())
     }
 }

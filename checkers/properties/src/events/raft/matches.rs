@@ -51,7 +51,9 @@ impl Raft {
         event: RaftEvent,
     ) -> Checked {
         match event {
-            RaftEvent::Commit { index } => self.check_matched(cx, bookkeeping, at, index)?,
+            RaftEvent::Commit { index } | RaftEvent::CommitIndex { index, .. } => {
+                self.check_matched(cx, bookkeeping, at, index)?
+            }
             RaftEvent::Progress {
                 term,
                 follower,
