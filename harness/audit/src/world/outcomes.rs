@@ -70,7 +70,7 @@ pub(super) fn replace_folder(verdict: &mut Verdict, old: &Path, new: Option<&Pat
     }
 }
 
-fn replace_text(verdict: &mut Verdict, old: &str, new: &str) {
+pub(super) fn replace_text(verdict: &mut Verdict, old: &str, new: &str) {
     let why = match &mut verdict.judgement {
         Judgement::Unknown { why, .. } => Some(why),
         _ => None,

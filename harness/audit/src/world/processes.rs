@@ -166,7 +166,8 @@ fn judge_unfinished(
     let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
     let verdict = &mut judged.run.outcomes.verdict;
     match verdict.answer() {
-        Answer::Invalid => {}
+        // This is the reason if the violation is accepted.
+        Answer::Invalid => outcomes::replace_text(verdict, STOPPED, &why),
         // This must not look as if the script had lost its failure.
         _ if recipe.script.is_some() => return Err(why),
         _ => *verdict = cut_short(why),

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use tribunal_checkers::Verdict;
+use serde::Serialize;
 use tribunal_histories::EventRecord;
 
 use super::inner::from_outside;
@@ -12,7 +12,7 @@ use super::inner::from_outside;
 /// The file with the events so far. A run that reaches its end removes it.
 const FILE: &str = "unfinished.json";
 
-/// The file with the violations that the history does not show.
+/// The file with the violations that neither the history nor the logs show.
 const VIOLATIONS: &str = "violations.json";
 
 /// The least virtual time between two writes.
@@ -30,7 +30,8 @@ pub(crate) struct Spool {
 /// The remains of a run that has not ended.
 pub struct Unfinished {
     pub(crate) events: Vec<EventRecord>,
-    pub(crate) violations: Vec<Verdict>,
+    /// The saved violations as JSON, or nothing.
+    pub(crate) violations: String,
 }
 
 fn path(seed: u64, name: &str) -> PathBuf {
@@ -66,10 +67,10 @@ impl Spool {
     }
 
     /// Saves the violations that have ended the workload, once.
-    pub(crate) fn save_violations(
+    pub(crate) fn save_violations<T: Serialize>(
         &mut self,
         seed: u64,
-        violations: impl FnOnce() -> Vec<Verdict>,
+        violations: impl FnOnce() -> T,
     ) -> io::Result<()> {
         if std::mem::replace(&mut self.has_violations, true) {
             return Ok(());
@@ -95,7 +96,7 @@ pub(super) fn take(folder: &Path) -> Option<Unfinished> {
     let writes = serde_json::Deserializer::from_str(&events).into_iter::<Vec<EventRecord>>();
     Some(Unfinished {
         events: writes.map_while(Result::ok).flatten().collect(),
-        violations: serde_json::from_str(&from_outside(&violations, folder)).unwrap_or_default(),
+        violations: from_outside(&violations, folder),
     })
 }
 

@@ -109,7 +109,7 @@ impl<E: Subject> InVirtualTime<E> {
         let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
-            _ if run.has_script_error() => Ok(run),
+            _ if run.has_script_error() || has_flooded(&self.folder, seed) => Ok(run),
             Judgement::Unknown { why, .. } if is_interference(why) => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
                 Err(why.clone())
@@ -128,7 +128,7 @@ impl<E: Subject> InVirtualTime<E> {
         let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
-            _ if run.has_script_error() => Ok(run),
+            _ if run.has_script_error() || has_flooded(&self.folder, seed) => Ok(run),
             Judgement::Unknown { why, .. } if is_interference(why) => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
@@ -157,11 +157,18 @@ impl<E: Subject> InVirtualTime<E> {
     }
 }
 
+fn ending_of(parent: &Path, seed: u64) -> Option<Ending> {
+    let recipe = Recipe::read(&parent.join(seed.to_string())).ok()?;
+    Some(recipe.outcome?.ending)
+}
+
 fn has_stalled(parent: &Path, seed: u64) -> bool {
-    let recipe = Recipe::read(&parent.join(seed.to_string())).ok();
-    recipe
-        .and_then(|it| it.outcome)
-        .is_some_and(|it| matches!(it.ending, Ending::Computes { .. }))
+    matches!(ending_of(parent, seed), Some(Ending::Computes { .. }))
+}
+
+/// Returns whether the run reached its limit of work. Real time would only hide that.
+fn has_flooded(parent: &Path, seed: u64) -> bool {
+    matches!(ending_of(parent, seed), Some(Ending::Busy { .. }))
 }
 
 /// Returns whether the run went on until its recovery was judged. A system that does not recover would not in real time

@@ -39,10 +39,8 @@ impl Cluster {
             .spool
             .save(run.seed, &run.log.events()[..checked], run.now_us());
         if run.is_over.load(Ordering::Relaxed) {
-            let violations = || {
-                let (lines, events) = (self.nodes.lines(run), self.nodes.judged_events());
-                violations_so_far(&run.plan, run.violations.clone(), &events, &lines)
-            };
+            let violations =
+                || violations_so_far(run.violations.clone(), &self.nodes.judged_events());
             saved = saved.and(self.spool.save_violations(run.seed, violations));
         }
         run.ok_or_abort(saved.map_err(|error| format!("cannot save the history: {error}")));

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Component, Path};
 use std::time::Instant;
 
+use tribunal_checkers::Answer;
 use tribunal_checkers::properties::events::{EventChecker, EventReader, ReplicaPosition};
-use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::{history_of, level};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_histories::{EventRecord, History, NodeId};
@@ -20,7 +20,7 @@ use crate::server::crash_copies::{BYTES_MAX, Source};
 use crate::server::keyed::Output;
 use crate::server::logs::lines::Line;
 use crate::server::plan::Plan;
-use crate::server::violations::{Violation, Violations};
+use crate::server::violations::Violations;
 
 /// State limit for a check during a run. The judge decides harder histories afterwards.
 const STATES_MAX: u64 = 100_000;
@@ -65,21 +65,12 @@ pub(crate) fn is_violated_so_far(plan: &Plan, events: &[EventRecord], lines: &[L
             == Answer::Invalid
 }
 
-/// Returns the verdicts on the violations that a run has apart from its history, starting with the `recorded` ones.
-pub(crate) fn violations_so_far(
-    plan: &Plan,
-    recorded: Violations,
-    events: &JudgedEvents,
-    lines: &[Line],
-) -> Vec<Verdict> {
-    let mut violations = recorded;
+/// Returns the violations of a run that neither its history nor its output shows.
+pub(crate) fn violations_so_far(mut recorded: Violations, events: &JudgedEvents) -> Violations {
     if events.is_violated() {
-        violations.take_from(collected(|it| events.add_verdicts(it)));
+        recorded.take_from(collected(|it| events.add_verdicts(it)));
     }
-    for (phase, violation) in output::judge(&plan.settings.output, lines, &[], true).violations {
-        violations.add(phase, violation);
-    }
-    violations.iter().map(Violation::verdict).collect()
+    recorded
 }
 
 /// Dumps copies of the files of running nodes, and returns how far each has come. A dump that fails shows nothing.

@@ -1,4 +1,4 @@
-//! Judges a run of which only the beginning of the history is left, because its world was stopped.
+//! Judges a run of which only the logs and the beginning of the history are left, because its world was stopped.
 //!
 //! For example, a stale read stays wrong whatever follows it. But an order without a receipt proves nothing, because the
 //! final reads are missing.
@@ -8,12 +8,15 @@ use tribunal_engine::investigate::regression::Symptom;
 use tribunal_engine::judge::anomaly::involved;
 use tribunal_engine::judge::{Outcomes, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
-use tribunal_histories::{History, Outcome};
+use tribunal_histories::{History, NodeId, Outcome};
 
+use super::output;
 use super::programs::check_again;
 use super::running::history_so_far;
 use crate::ending::{STOPPED, cut_short};
+use crate::server::logs::lines::LogLengths;
 use crate::server::plan::Plan;
+use crate::server::violations::{Phase, Violation, Violations};
 use crate::world::Unfinished;
 
 /// Returns a run that is invalid if it has recorded a violation, and otherwise unknown.
@@ -35,11 +38,33 @@ pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
     };
 
     let mut parts = Vec::from_iter(plan.checkers().into_iter().filter_map(violation));
-    parts.extend(run.violations);
+
+    let mut violations: Violations = serde_json::from_str(&run.violations).unwrap_or_default();
+    for violation in printed_violations(plan, seed) {
+        violations.add(Phase::Run, violation);
+    }
+    parts.extend(violations.iter().map(Violation::verdict));
     parts.push(cut_short(STOPPED.to_owned()));
     let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
     run.violated = Symptom::of_run(&run).unwrap_or_default().property;
     run
+}
+
+/// Returns the forbidden lines and the reports of defects in the logs. Lines are not compared with each other, because
+/// nothing shows which of them a kill has cut short.
+fn printed_violations(plan: &Plan, seed: u64) -> Vec<Violation> {
+    let (folder, properties) = (plan.directory.join(seed.to_string()), &plan.settings.output);
+    let logs = NodeId::all(plan.nodes).map(|node| folder.join(format!("{node}.log")));
+    let (lines, _) = LogLengths::new(logs).lines();
+
+    let violations = output::judge(properties, &lines, &[], true).violations;
+    let is_comparison =
+        |violation: &Violation| properties.agree.iter().any(|it| it.0 == violation.name());
+    violations
+        .into_iter()
+        .map(|it| it.1)
+        .filter(|it| !is_comparison(it))
+        .collect()
 }
 
 /// Returns whether a user's checker blames a read that began after everything else that it names had ended. Otherwise,

@@ -4,8 +4,7 @@ use tribunal_test_needs::needs;
 
 use crate::support::invocation::Place;
 
-const AUDIT: &str =
-    "audit store.toml --virtual-time --faults none --rate 10 --clients 2 --shrink off";
+const AUDIT: &str = "audit store.toml --faults none --rate 10 --clients 2 --shrink off";
 
 fn store(habits: &str) -> Place {
     let place = Place::with("store.py", include_str!("store.py"));
@@ -15,7 +14,8 @@ fn store(habits: &str) -> Place {
         health.timeout_ms = 1000
         client = {{ tcp = "{{host}}:{{port}}", workloads = ["register"] }}
         operation.write.request = ["write", "{{value}}"]
-        operation.read.request = ["read"]"#
+        operation.read.request = ["read"]
+        output.never.damage = "checksum mismatch""#
     );
     place.write("store.toml", file);
     place
@@ -47,4 +47,8 @@ fn a_flood_is_named_and_hides_no_violation() {
         .says("write");
 
     store("floods,forgets").run(&command).with(1).says("stale");
+    store("floods,complains")
+        .run(&command)
+        .with(1)
+        .says("checksum mismatch");
 }

@@ -12,6 +12,8 @@ started = time.monotonic()
 
 def flood() -> None:
     time.sleep(4)
+    if "complains" in habits:
+        print("checksum mismatch", flush=True)
     reader, writer = os.pipe()
     while True:
         os.write(writer, b"x")
