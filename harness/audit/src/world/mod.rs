@@ -63,7 +63,7 @@ use recipe::Recipe;
 pub(crate) use recipe::environment;
 pub use recipe::{RecordedAudit, probe_here, recorded_audit, recorded_world};
 use replay::replay_command;
-pub use replay::{Likeness, replay, replay_with, timeline};
+pub use replay::{Likeness, Replay, replay, replay_with, timeline};
 pub(crate) use rounds::is_steered;
 pub(crate) use script::{
     Machines, add_scripted_faults, as_scripted, given_script, is_script_due, keep_script,

@@ -162,6 +162,22 @@ pub(super) fn replay_changed(
     Ok(publisher.finish(report, exit))
 }
 
+/// Describes the call at which a replay first differs from the recorded run.
+fn first_difference(again: &world::Replay) -> Option<String> {
+    let (first, node) = again.difference.as_ref()?;
+    let path = first.path.as_ref().map(|path| format!(" of {path:?}"));
+    let node = node.map(|node| format!(" of {node}"));
+    Some(format!(
+        "first in `{}`{} by {} (process {}{}), after {:.6} virtual seconds",
+        first.call,
+        path.unwrap_or_default(),
+        first.program,
+        first.process,
+        node.unwrap_or_default(),
+        first.time.as_secs_f64()
+    ))
+}
+
 /// Repeats a run of an audit in virtual time.
 pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
     interrupt::listen()?;
@@ -185,10 +201,13 @@ pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyho
 
     let mut publisher =
         Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
-    // An audit that was interrupted has not built the timeline of its failure.
-    let is_invalid = again.judged.run.outcomes.verdict.answer() == Answer::Invalid;
-    let timeline = match again.is_identical {
-        Some(true) if is_invalid => world::timeline(&folder, &interrupted).ok(),
+    let timeline = match (
+        again.is_identical,
+        again.judged.run.outcomes.verdict.answer(),
+    ) {
+        // An audit that was interrupted has not built the timeline of its failure.
+        (Some(true), Answer::Invalid) => world::timeline(&folder, &interrupted).ok(),
+        (Some(true), _) => timeline::read(&folder).ok(),
         _ => None,
     };
     let mut report = of_world(
@@ -211,22 +230,8 @@ pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyho
         )),
         Some(false) => Comparison::Different {
             headline: "the replay differs from the recorded run".to_owned(),
-            detail: match &again.difference {
-                Some((first, node)) => format!(
-                    "first in `{}`{} by {} (process {}{}), after {:.6} virtual seconds",
-                    first.call,
-                    first
-                        .path
-                        .as_ref()
-                        .map(|path| format!(" of {path:?}"))
-                        .unwrap_or_default(),
-                    first.program,
-                    first.process,
-                    node.map(|node| format!(" of {node}")).unwrap_or_default(),
-                    first.time.as_secs_f64()
-                ),
-                None => format!("{calls} with another digest"),
-            },
+            detail: first_difference(&again)
+                .unwrap_or_else(|| format!("{calls} with another digest")),
         },
     };
     comparison.add_to(&mut report);
