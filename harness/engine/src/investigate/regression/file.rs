@@ -18,8 +18,8 @@
 //!   at 1.500000 final [0,"read","x",null]
 //! ```
 //!
-//! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has the lowest version
-//! that its entries need.
+//! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has
+//! the lowest version that its entries need.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
@@ -305,7 +305,7 @@ fn events(script: &Script, history: &History) -> Vec<(u64, String)> {
             .iter()
             .find(|it| it.time_ns.map(|ns| ns / 1_000) == Some(hold.at_us));
         let name = event.and_then(|it| it.value.as_name().map(str::to_owned));
-        let name = name.unwrap_or_else(|| format!("a system call of {}", hold.node));
+        let name = name.unwrap_or_else(|| format!("a system call or a lock of {}", hold.node));
         events.push((hold.at_us, format!("trigger {}  # {name}", json!(hold))));
     }
     for (at_us, fault) in &script.faults {
