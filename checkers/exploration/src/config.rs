@@ -179,6 +179,7 @@ pub(super) fn search_from(
         coverage,
         answered,
         excused: options.excused.clone(),
+        variants: options.compares_values.then(Arc::default),
         violating_state: OnceLock::new(),
         cost: Cost::default(),
         properties: question.properties,

@@ -43,6 +43,10 @@ pub struct SearchOptions {
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
     #[doc(hidden)]
     pub goal: Option<Goal>,
+    /// True if node states and packets with one hash are compared, because a user's `Hash` may skip a field. Fingerprints
+    /// are then local to the search, so it cannot have checkpoints, shards or workers.
+    #[doc(hidden)]
+    pub compares_values: bool,
     /// Set if this process is one of several that make the search together. Its checkpoints are then whole levels.
     #[cfg(feature = "workers")]
     #[doc(hidden)]

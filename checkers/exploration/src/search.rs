@@ -28,6 +28,7 @@ use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::ActionRunner;
 use super::snapshot::Snapshot;
 use super::tables::histories::Seen;
+use super::tables::variants::Variants;
 use super::trace_bounds::TraceBounds;
 use super::workspace::Workspaces;
 use tribunal_checkers::explore::Progress;
@@ -70,6 +71,8 @@ pub(super) struct Search {
     /// See [`SearchOptions::breaks`](super::SearchOptions::breaks).
     pub(super) breaks: u8,
     pub(super) goal: Option<Goal>,
+    /// See [`SearchOptions::compares_values`](super::SearchOptions::compares_values).
+    pub(super) variants: Option<Arc<Variants>>,
     /// The memory that the whole search may take.
     pub(super) memory_bytes: usize,
 

@@ -58,6 +58,7 @@ impl Search {
             in_order: self.budget.in_order,
             probes: self.coverage.probes,
             goal: self.goal.clone(),
+            variants: self.variants.clone(),
         };
         let checkers = &self.initial.checkers;
         let monitor = checkers.monitor.as_ref();

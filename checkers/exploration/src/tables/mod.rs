@@ -20,3 +20,4 @@ pub(super) mod steps;
 pub(super) mod table;
 #[cfg(test)]
 mod tests;
+pub(super) mod variants;

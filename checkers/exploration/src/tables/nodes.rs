@@ -1,5 +1,6 @@
 //! The tables of the states of nodes, and of the edges between them: what one node does in one step.
 
+use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
@@ -104,6 +105,13 @@ impl Nodes {
         steps: &mut Steps,
         config: &TableConfig,
     ) -> NodeStateId {
+        let variants = config.variants.as_ref();
+        let state =
+            &match variants.map_or(0, |it| it.states.intern(state.plain_fingerprint(), state)) {
+                0 => Cow::Borrowed(state),
+                variant => Cow::Owned(state.as_variant(variant)),
+            };
+
         // Equal states can differ in details that properties or the check of liveness read.
         let inner = state.node();
         let durations = state
@@ -135,7 +143,7 @@ impl Nodes {
 
         let entry = NodeEntry {
             node,
-            state: state.clone(),
+            state: SharedState::clone(state),
             is_up,
             term: inner.view().term,
             unsynced,

@@ -1,6 +1,6 @@
 //! The table of steps. A packet has the number of the step that delivers it.
 
-use tribunal_histories::{NodeId, size_estimate};
+use tribunal_histories::{NodeId, fingerprint, size_estimate};
 use tribunal_protocols::Step;
 use tribunal_protocols::cluster::{Address, SharedPacket};
 
@@ -66,7 +66,13 @@ impl Steps {
             Step::Deliver(packet) => {
                 entry.header = Some(config.runner.header(packet));
                 entry.link = rank(packet.from) << u64::BITS | rank(packet.to);
-                entry.fingerprints = config.fingerprints("packet", packet);
+
+                let variants = config.variants.as_ref();
+                entry.fingerprints =
+                    match variants.map_or(0, |it| it.packets.intern(fingerprint(packet), packet)) {
+                        0 => config.fingerprints("packet", packet),
+                        variant => config.fingerprints("packet", &(packet, variant)),
+                    };
             }
             Step::Duplicate(packet) => {
                 entry.inner = Some(self.id(Step::Deliver(packet.clone()), config))

@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap;
 use tribunal_histories::Renamings;
 use tribunal_protocols::cluster::SyncMode;
 
+use super::variants::Variants;
 use crate::bounds::Timeouts;
 use crate::options::Goal;
 use crate::runner::ActionRunner;
@@ -35,6 +36,7 @@ pub(crate) struct TableConfig {
     pub(crate) in_order: bool,
     pub(crate) probes: &'static [&'static str],
     pub(crate) goal: Option<Goal>,
+    pub(crate) variants: Option<Arc<Variants>>,
 }
 
 impl TableConfig {

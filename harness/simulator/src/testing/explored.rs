@@ -185,13 +185,16 @@ impl<A: Actor> Explore<A> {
             strategy: Strategy::BreadthFirst,
             threads: 1,
         };
+        let mut options = SearchOptions::default();
+        options.compares_values = true;
+
         Self {
             protocol,
             request,
             clients: None,
             is_service: I::model().is_some(),
             has_other_operations: false,
-            options: SearchOptions::default(),
+            options,
             deep_states: 0,
             accepted: Vec::new(),
             sometimes: Vec::new(),

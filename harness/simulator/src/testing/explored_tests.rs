@@ -1,7 +1,9 @@
 //! Whoever explores an actor is told what is wrong with it, and why nobody knows whether anything is.
 
+use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tribunal_protocols::actor::{Actor, Context, Event, Running};
 use tribunal_protocols::state_machine::{Action, Command, Key, StateMachine};
 
@@ -98,6 +100,68 @@ fn equal_states_merge() {
     let opaque = opaque.run().unwrap();
     assert!(explored.states() > 10, "{explored}");
     assert!(opaque.states() > explored.states(), "{opaque}\n{explored}");
+}
+
+/// A number whose `Hash` is exact, or the same for all values.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Count<const IS_HASHED: bool>(u8);
+
+impl<const IS_HASHED: bool> Hash for Count<IS_HASHED> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u8(if IS_HASHED { self.0 } else { 0 });
+    }
+}
+
+/// Each node counts its timeouts on its disk, and sends the count. It adds up the counts that it receives.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Adder<const IS_HASHED: bool>(Count<IS_HASHED>);
+
+impl<const IS_HASHED: bool> Actor for Adder<IS_HASHED> {
+    const NAME: &'static str = "adder";
+    type Message = Count<IS_HASHED>;
+    type Timer = ();
+    type Disk = Count<IS_HASHED>;
+
+    fn start(context: &mut Context<'_, Self>) -> Self {
+        context.set_timer((), Duration::ZERO..=Duration::ZERO);
+        Self(Count(0))
+    }
+
+    fn step(&mut self, event: Event<Self>, context: &mut Context<'_, Self>) {
+        if let Event::Message { message, .. } = event {
+            self.0.0 += message.0;
+            return;
+        }
+
+        let count = Count(context.disk().0 + 1);
+        context.save(count);
+        context.broadcast(&count);
+        context.set_timer((), Duration::ZERO..=Duration::ZERO);
+    }
+
+    fn invariant(nodes: &Running<'_, Self>) -> Result<(), String> {
+        match nodes.iter().find(|(_, node)| node.0.0 == 7) {
+            Some(_) => Err("a sum is 7".to_owned()),
+            None => Ok(()),
+        }
+    }
+}
+
+#[test]
+fn a_hash_that_skips_a_field_merges_no_states() {
+    fn states<const IS_HASHED: bool>(timeouts: u8, threads: usize) -> Result<usize, Reason> {
+        let search = explore::<Adder<IS_HASHED>>().nodes(2).without_clients();
+        let visited = search.timeouts(timeouts).threads(threads).run();
+        visited.map(|it| it.states()).map_err(|it| it.reason)
+    }
+
+    let exact = states::<true>(3, 1).unwrap();
+    assert_eq!(states::<false>(3, 1), Ok(exact));
+    assert_eq!(states::<false>(3, 2), Ok(exact));
+    assert!(matches!(
+        states::<false>(4, 1),
+        Err(Reason::Reachable { .. })
+    ));
 }
 
 #[test]

@@ -18,6 +18,8 @@ pub struct NodeState {
     pub(super) node: Box<dyn AnyNode>,
     /// The armed timers.
     pub(super) timers: SortedMap<AnyDatum, TimerState>,
+    /// See [`SharedState::as_variant`]. Any change resets it to 0.
+    variant: usize,
 }
 
 /// How a timer is armed. Its duration does not matter here, because a cluster has no time, so states with different
@@ -44,6 +46,9 @@ impl Hash for NodeState {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.node.hash(state);
         self.timers.hash(state);
+        if self.variant > 0 {
+            self.variant.hash(state);
+        }
     }
 }
 
@@ -85,14 +90,29 @@ impl SharedState {
     /// Makes the state of a node that has not started.
     pub(super) fn new(node: Box<dyn AnyNode>) -> Self {
         let timers = SortedMap::new();
-        Self(Arc::new(HashedState::new(NodeState { node, timers })))
+        Self(Arc::new(HashedState::new(NodeState {
+            node,
+            timers,
+            variant: 0,
+        })))
     }
 
     /// Returns the state for a change.
     pub(super) fn change(&mut self) -> &mut NodeState {
         let kept = Arc::make_mut(&mut self.0);
         kept.settled = Default::default();
-        kept.state.change()
+        let state = kept.state.change();
+        state.variant = 0;
+        state
+    }
+
+    /// Returns a copy whose hash includes a number, which tells it apart from unequal states that had the same hash.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_variant(&self, variant: usize) -> Self {
+        let mut copy = self.clone();
+        copy.change().variant = variant;
+        copy
     }
 
     /// Returns the fingerprint of the state under one of these renamings.
@@ -112,6 +132,7 @@ impl SharedState {
             let node_state = NodeState {
                 node: self.node.settled(quiet)?,
                 timers: self.timers.clone(),
+                variant: 0,
             };
             Some(Self(Arc::new(HashedState::new(node_state))))
         });
