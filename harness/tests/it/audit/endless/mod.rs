@@ -40,7 +40,7 @@ fn a_flood_is_named_and_hides_no_violation() {
     place
         .run(&command)
         .with(2)
-        .says("n1 kept calling `read`, calling `write`");
+        .says("n1 kept calling `read`, `write`");
     place
         .run("logs target/tribunal/latest/nodes/0")
         .with(0)

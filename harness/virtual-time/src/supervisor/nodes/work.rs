@@ -88,25 +88,35 @@ impl Work {
         self.spent > self.budget
     }
 
-    /// Names the busiest host, and its most frequent tasks.
+    /// Names the busiest host, its most frequent tasks, and its last line if it still prints.
     fn ending(&self) -> Option<Ending> {
         let of = |host: Host| self.tasks.iter().filter(move |it| it.0.0 == host);
         let total = |host: &Host| of(*host).map(|it| it.1).sum::<u64>();
         let host = self.tasks.keys().map(|it| it.0).max_by_key(total)?;
 
         let most = *of(host).map(|it| it.1).max()?;
-        let frequent = of(host).filter(|it| *it.1 >= most / 2);
-        let tasks = frequent.map(|((_, task), _)| match task {
-            Task::Call(number) => {
-                let name = Sysno::new(*number as usize).map_or("?", |it| it.name());
-                format!("calling `{name}`")
+        let (mut calls, mut tasks) = (Vec::new(), Vec::new());
+        for ((_, task), count) in of(host) {
+            match task {
+                // Even a rare line says more than the calls.
+                Task::Log => {
+                    tasks.extend(self.lines.get(&host).map(|it| format!("printing {it:?}")))
+                }
+                _ if *count < most / 2 => {}
+                Task::Call(number) => {
+                    let name = Sysno::new(*number as usize).map_or("?", |it| it.name());
+                    calls.push(format!("`{name}`"));
+                }
+                Task::Spin => tasks.push("spinning in a loop".to_owned()),
             }
-            Task::Log => format!("printing {:?}", self.lines.get(&host).map_or("", |it| it)),
-            Task::Spin => "spinning in a loop".to_owned(),
-        });
+        }
+
+        if !calls.is_empty() {
+            tasks.insert(0, format!("calling {}", calls.join(", ")));
+        }
         Some(Ending::Busy {
             host,
-            activity: Vec::from_iter(tasks).join(", "),
+            activity: tasks.join(" and "),
         })
     }
 }
