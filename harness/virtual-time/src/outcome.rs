@@ -82,7 +82,8 @@ pub enum Ending {
     },
     /// The limit of virtual time was reached.
     TimeLimit,
-    /// All threads wait for each other. For each, a text names the call in which it waits.
+    /// All threads wait for each other. For each, a text names the call in which it waits. If the nodes have used up
+    /// their [budget](crate::World::call_budget) instead, one text says what the busiest kept doing.
     Stuck(Vec<String>),
     /// A program failed after a system call that virtual time does not support.
     UnknownCall {
@@ -100,13 +101,6 @@ pub enum Ending {
         /// The processor time that it used.
         seconds: u64,
     },
-    /// The nodes have used up their [budget](crate::World::call_budget).
-    Busy {
-        /// The busiest host.
-        host: u32,
-        /// Its most frequent tasks, such as ``calling `sendto` ``.
-        activity: String,
-    },
     /// A thread waits for something outside the world.
     WaitsInKernel {
         /// The program's name.
@@ -114,6 +108,24 @@ pub enum Ending {
         /// The thread's number in the world.
         thread: i32,
     },
+}
+
+// Users match on all variants, so a used-up budget cannot have its own.
+impl Ending {
+    /// Returns the ending in which a host has used up the budget with an activity, such as ``calling `sendto` ``.
+    pub(crate) fn busy(host: u32, activity: &str) -> Self {
+        Self::Stuck(vec![format!("host {host} kept {activity}")])
+    }
+
+    /// Returns the busiest host and its activity, if the nodes have used up their budget.
+    #[doc(hidden)]
+    pub fn as_busy(&self) -> Option<(u32, &str)> {
+        let Self::Stuck(texts) = self else {
+            return None;
+        };
+        let (host, activity) = texts.first()?.strip_prefix("host ")?.split_once(" kept ")?;
+        Some((host.parse().ok()?, activity))
+    }
 }
 
 impl fmt::Display for Ending {
@@ -124,6 +136,7 @@ impl fmt::Display for Ending {
             }
             Self::Exited { signal, .. } => write!(f, "the program was killed by signal {signal}"),
             Self::TimeLimit => f.write_str("the virtual time limit was reached"),
+            Self::Stuck(texts) if self.as_busy().is_some() => f.write_str(&texts[0]),
             Self::Stuck(threads) => write!(f, "all threads are blocked: {}", threads.join("; ")),
             Self::UnknownCall { program, call } => write!(
                 f,
@@ -137,7 +150,6 @@ impl fmt::Display for Ending {
                 f,
                 "thread {thread} of {program} ran for {seconds} s without a system call, which blocks all other threads"
             ),
-            Self::Busy { host, activity } => write!(f, "host {host} kept {activity}"),
             Self::WaitsInKernel { program, thread } => write!(
                 f,
                 "thread {thread} of {program} is blocked on something outside virtual time"

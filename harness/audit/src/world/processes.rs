@@ -76,15 +76,15 @@ pub(super) fn run_and_judge(
     recipe.ended(outcome);
     recipe.write(folder).map_err(|error| error.to_string())?;
     if ending != COMPLETE {
-        let why = match ending {
-            Ending::TimeLimit => format!("{ending}; raise --run-timeout"),
-            Ending::Busy { host, activity } => {
+        let why = match ending.as_busy() {
+            None if ending == Ending::TimeLimit => format!("{ending}; raise --run-timeout"),
+            Some((host, activity)) => {
                 let node = node_on(host).map_or("a node".to_owned(), |it| it.to_string());
                 format!(
                     "the run reached its limit of work, because {node} kept {activity}; if that is normal, raise --run-timeout"
                 )
             }
-            _ => format!("{ending} {}", last_log_line(folder)),
+            None => format!("{ending} {}", last_log_line(folder)),
         };
         return judge_unfinished(recipe, folder, why.trim_end().to_owned(), stop_judge);
     }

@@ -168,7 +168,7 @@ fn has_stalled(parent: &Path, seed: u64) -> bool {
 
 /// Returns whether the run reached its limit of work. Real time would only hide that.
 fn has_flooded(parent: &Path, seed: u64) -> bool {
-    matches!(ending_of(parent, seed), Some(Ending::Busy { .. }))
+    ending_of(parent, seed).is_some_and(|it| it.as_busy().is_some())
 }
 
 /// Returns whether the run went on until its recovery was judged. A system that does not recover would not in real time

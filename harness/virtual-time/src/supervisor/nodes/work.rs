@@ -114,10 +114,7 @@ impl Work {
         if !calls.is_empty() {
             tasks.insert(0, format!("calling {}", calls.join(", ")));
         }
-        Some(Ending::Busy {
-            host,
-            activity: tasks.join(" and "),
-        })
+        Some(Ending::busy(host, &tasks.join(" and ")))
     }
 }
 
@@ -180,8 +177,9 @@ mod tests {
     #[test]
     fn a_flood_ends_the_run_but_a_steady_load_does_not() {
         let flood = end_of(|second| if second < 10 { 1_000 } else { 25_000 });
-        let activity = "spinning in a loop".to_owned();
-        assert_eq!(flood, Some((29, Ending::Busy { host: 3, activity })));
+        let (second, ending) = flood.unwrap();
+        assert_eq!(second, 29);
+        assert_eq!(ending.as_busy(), Some((3, "spinning in a loop")));
 
         assert_eq!(end_of(|_| 25_000), None);
         assert_eq!(
