@@ -18,7 +18,7 @@ use super::waiting::Waiting;
 const LEADERS_MAX: usize = 3;
 
 /// The kind of message by which a leader of the Paxos family proposes a value.
-const PROPOSAL: &str = "Accept";
+pub(super) const PROPOSAL: &str = "Accept";
 
 /// Why a cluster does not answer.
 #[derive(Clone, Debug)]

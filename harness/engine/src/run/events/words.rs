@@ -91,7 +91,8 @@ const FAMILIES: &[FamilyWords] = &[
         terms: "ballots",
         leaders: Some(["proposer in phase 2", "proposers in phase 2"]),
         update: "proposal",
-        leader: "proposes, ballot {}",
+        // A node shows the ballot that it has promised, which need not be its own.
+        leader: "proposer in phase 2",
         steps_down: "ends its ballot",
         follows: "gives up its ballot",
         moves: Some("promises ballot {}"),
@@ -162,7 +163,12 @@ impl FamilyWords {
 
     /// Returns whether nodes show the entries that they have proposed, and not only those that are decided.
     pub fn shows_proposals(&self) -> bool {
-        self.entries.is_some() && self.has_terms() && !self.is_for("paxos")
+        self.entries.is_some() && self.has_terms() && !self.hides_votes()
+    }
+
+    /// Returns whether only messages show what nodes propose and vote for.
+    pub fn hides_votes(&self) -> bool {
+        self.is_for("paxos")
     }
 
     /// Returns whether a number counts the leaders.

@@ -9,7 +9,7 @@ use tribunal_histories::{History, Operation, Process, SortedSet};
 use super::Moment;
 use super::canvas::Span;
 use super::marked::MarkedOperations;
-use super::status::{Transition, transitions};
+use super::status::{Transition, hides_votes, transitions};
 use crate::explain::OPERATIONS_FEW;
 use crate::explain::headline::Headline;
 use crate::explain::operation::asked;
@@ -192,7 +192,13 @@ impl<'a> FailureSteps<'a> {
 
     /// Describes a step by what it changed, or else by its name.
     pub(super) fn change_or_name(&self, step: usize) -> Moment {
-        self.change(step).unwrap_or_else(|| self.describe(step))
+        let name = self.describe(step);
+        match self.change(step) {
+            Some(change) if hides_votes(self.story) && self.story.steps[step].from.is_some() => {
+                Moment::in_step(step, &name.who, &format!("{}, {}", name.what, change.what))
+            }
+            change => change.unwrap_or(name),
+        }
     }
 
     /// Describes what a step changed at its node: `votes for n2, moves to term 3`.
@@ -211,6 +217,9 @@ impl<'a> FailureSteps<'a> {
             (Some((from, _)), Some(message), _) => format!("gets {message} from {}", line(from)),
             (_, _, kind) if kind == StepKind::NEXT_TIMER => "a timer fires".to_owned(),
             (_, _, StepKind::Timer(timer)) => format!("{timer} timer fires"),
+            (_, _, StepKind::Sync) => {
+                "finishes a disk sync, and sends what waited for it".to_owned()
+            }
             _ => step.name.clone(),
         };
         Moment::in_step(index, &who, &what)

@@ -7,8 +7,9 @@ use tribunal_histories::{History, Operation, Outcome, SortedSet};
 use super::canvas::client;
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
-use super::status::{NodeStatus, Transition};
+use super::status::{NodeStatus, Transition, hides_votes};
 use crate::explain::operation::{answered, asked, is_transaction, shortened, whole};
+use crate::explain::stall::PROPOSAL;
 
 /// How many moments are listed at most.
 const MOMENTS_MAX: usize = 9;
@@ -135,6 +136,7 @@ fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
     moments.extend(others);
     moments.extend(of_faults(failure));
     moments.extend(of_timeouts(failure));
+    moments.extend(of_proposals(failure));
     let named = failure
         .named
         .filter(|step| moments.iter().all(|it| it.1.number != step + 1));
@@ -246,6 +248,17 @@ fn of_timeouts(failure: &FailureSteps<'_>) -> impl Iterator<Item = (Importance, 
         .map(|step| (Importance::Leader, failure.describe(step)))
 }
 
+/// Returns the steps in which acceptors get a proposal, if nothing else shows its ballot and its value.
+fn of_proposals(failure: &FailureSteps<'_>) -> impl Iterator<Item = (Importance, Moment)> {
+    let is_proposal = |step: &usize| {
+        let message = failure.story.steps[*step].message();
+        hides_votes(failure.story) && message.and_then(|it| it.split(' ').next()) == Some(PROPOSAL)
+    };
+    (0..failure.wrong)
+        .filter(is_proposal)
+        .map(|step| (Importance::Leader, failure.describe(step)))
+}
+
 /// Finds the steps in which nodes become leader, crash, or restart before the end.
 fn of_transitions(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     // In a long trace, what happened before the operations has little to do with them.
@@ -266,6 +279,7 @@ fn of_transitions(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     let mut moments = Vec::new();
     while let Some(transition) = transitions.next() {
         let (importance, what) = match transition.into {
+            NodeStatus::Leader(_) if hides_votes(failure.story) => continue,
             NodeStatus::Leader(term) if are_news => {
                 let leads = failure.story.words.map_or("leads", |words| words.leads);
                 (Importance::Leader, numbered(leads, term))

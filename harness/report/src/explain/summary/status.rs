@@ -1,5 +1,6 @@
 //! Finds out when nodes lead, and when they are down.
 
+use tribunal_engine::run::events::words::FamilyWords;
 use tribunal_engine::run::events::{Story, StoryStep};
 use tribunal_histories::Role;
 
@@ -26,7 +27,11 @@ pub(super) fn transitions(story: &Story) -> Vec<Transition> {
     let mut transitions = Vec::new();
     for (index, step) in story.steps.iter().enumerate() {
         for (node, before) in statuses.iter_mut().enumerate() {
-            let now = status(step, node);
+            let now = match status(step, node) {
+                // A proposer that promises another's ballot is still in the same phase 2.
+                NodeStatus::Leader(_) if hides_votes(story) => NodeStatus::Leader(0),
+                status => status,
+            };
             let is_first = before.is_none();
             let has_crashed = || {
                 let mut transitions = transitions.iter();
@@ -51,6 +56,11 @@ pub(super) fn transitions(story: &Story) -> Vec<Transition> {
         }
     }
     transitions
+}
+
+/// Returns whether only the messages of a story show what its nodes propose and vote for.
+pub(super) fn hides_votes(story: &Story) -> bool {
+    story.words.is_some_and(FamilyWords::hides_votes)
 }
 
 fn status(step: &StoryStep, node: usize) -> NodeStatus {
