@@ -1,7 +1,7 @@
 //! Puts the events of a [`Timeline`] into words, for every medium.
 
 pub mod log_line;
-mod message;
+pub(crate) mod message;
 
 use tribunal_engine::run::events::{Event, Kind, Odds, Timeline};
 use tribunal_engine::util::quantity::counted;

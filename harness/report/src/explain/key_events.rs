@@ -5,6 +5,7 @@
 //! like it become lighter, and so on.
 
 mod consequences;
+mod routine;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -265,8 +266,9 @@ impl<'a> Scale<'a> {
         let mut candidates = Vec::new();
         let mut counts: BTreeMap<Digest, u32> = BTreeMap::new();
         let consequences = self.consequences();
+        let routine = self.routine_messages();
         for (index, event) in self.timeline.events.iter().enumerate() {
-            if event.is_heartbeat
+            if (event.is_heartbeat || routine.contains(&index))
                 && !self.carries_update(event)
                 && !consequences.contains_key(&index)
             {

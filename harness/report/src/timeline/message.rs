@@ -30,8 +30,12 @@ pub(super) fn of_json(text: &str) -> Option<String> {
     Some(kind.as_str()?.to_owned() + &String::from_iter(fields.iter().map(describe)))
 }
 
-/// Turns the event `role role=leader term=3` into `becomes leader in term 3`.
-pub(super) fn of_role(text: &str) -> Option<String> {
+/// Turns the event `role role=leader term=3` into `becomes leader in term 3`, and the same for an epoch of ZAB.
+pub(crate) fn of_role(text: &str) -> Option<String> {
+    if let Some(fields) = text.strip_prefix("epoch epoch=") {
+        let (epoch, role) = fields.split_once(" role=")?;
+        return Some(format!("becomes {role} in epoch {epoch}"));
+    }
     let (role, term) = text.strip_prefix("role role=")?.split_once(" term=")?;
     Some(format!("becomes {role} in term {term}"))
 }
@@ -51,6 +55,10 @@ mod tests {
         assert_eq!(
             of_role("role role=leader term=3").unwrap(),
             "becomes leader in term 3"
+        );
+        assert_eq!(
+            of_role("epoch epoch=2 role=follower").unwrap(),
+            "becomes follower in epoch 2"
         );
     }
 }

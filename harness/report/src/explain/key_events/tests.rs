@@ -172,3 +172,12 @@ fn a_probe_that_leads_to_a_violation_in_a_node_is_shown() {
 
     assert_eq!(Vec::from_iter(shown), [1_000, 999 + 2 * OPERATIONS_FEW]);
 }
+
+#[test]
+fn messages_are_left_out_if_protocol_events_tell_the_story() {
+    let vote = || (2_500, event(Kind::Message, 1, Some(0), "Vote granted"));
+    let role = event(Kind::Log, 1, None, "role role=follower term=2");
+
+    assert!(key_events_with([vote()]).contains(&2_500));
+    assert!(!key_events_with([vote(), (2_900, role)]).contains(&2_500));
+}
