@@ -63,6 +63,8 @@ impl MarkedOperations {
             Counterexample::Contradiction { operations, .. } => {
                 operations.len() == 1 && CheckerEntry::named(&decisive(verdict).checker).is_some()
             }
+            // An element that is there twice, or was never added, may have entered the log at any node.
+            Counterexample::Elements { lost, .. } => !lost.is_empty(),
             Counterexample::Cluster { .. } | Counterexample::Tables { .. } => false,
             // The earlier read may be the wrong one, and the later one only reveals that.
             _ => !reads_differ,
