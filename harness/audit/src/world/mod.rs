@@ -25,6 +25,7 @@ mod spool;
 mod steering;
 mod trial;
 mod value_probe;
+mod versions;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -76,6 +77,7 @@ pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
+pub use versions::versions;
 
 /// The time from the end of a warm-up to the first branch. Operations that were in flight end meanwhile.
 const AFTER_WARM_UP: Duration = Duration::from_millis(20);

@@ -316,6 +316,11 @@ impl Recipe {
         Ok(recipe)
     }
 
+    /// Returns the files that the run's programs have opened or run, apart from Tribunal itself.
+    pub(super) fn inputs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.files.keys().filter(|it| **it != self.program)
+    }
+
     /// Returns the recorded `PATH`.
     fn search_path(&self) -> String {
         let mut variables = self.variables.restore(&BTreeMap::new());

@@ -19,11 +19,14 @@ use crate::explanation::{Explanation, is_doubtful};
 use crate::hints;
 use crate::report::{Fact, Report};
 
-/// Adds the text of a subject file to some parts of a page.
+/// Adds what was tested to some parts of a page: the name and the version of each program, and the subject file's text.
 #[doc(hidden)]
-pub fn with_subject_file(parts: &Markup, text: Option<&str>) -> Markup {
+pub fn with_subject(parts: &Markup, programs: &[(String, String)], text: Option<&str>) -> Markup {
     html! {
         (parts)
+        @if !programs.is_empty() {
+            section { h2 { "Programs" } dl.numbers { @for (name, version) in programs { dt { (name) } dd { (version) } } } }
+        }
         @if let Some(text) = text { section { h2 { "Subject file" } div.scrolled { pre { (text) } } } }
     }
 }
@@ -134,7 +137,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
             h2 { (capitalised(headline)) }
             p.facts.of-one { (failure.context_line()) }
             @if let Some(diagram) = &failure.logs { (logs::part(diagram, headline)) }
-            @if let Some((events, key)) = failure.key_events() { (sequence::part(events, key, headline)) }
+            @if let Some((events, key)) = sequence::events_of(failure) { (sequence::part(&events, &key, headline)) }
             @else if cycles.is_none() || failure.story.is_some() { (scene::part(&summary.scene, headline)) }
             @if let Some(cycles) = &cycles { div.scrolled { (cycles.svg()) } }
             @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }

@@ -35,8 +35,8 @@ const STYLE: &str = "\
 /// Returns the file with the nodes' logs, if they are known, and with what happened.
 pub(super) fn of_failure(failure: &Explanation<'_>) -> String {
     let scene = &failure.summary.scene;
-    let events = match failure.key_events() {
-        Some((timeline, key)) => Some(sequence::figure(timeline, key)),
+    let events = match sequence::events_of(failure) {
+        Some((timeline, key)) => Some(sequence::figure(&timeline, &key)),
         None => (scene.columns > 0).then(|| scene::figure(scene)),
     };
     // The bars of transactions say nothing that their cycle does not.

@@ -13,12 +13,16 @@
 //! ```
 
 mod layout;
+mod steps;
+
+use std::borrow::Cow;
 
 use maud::{Markup, PreEscaped, html};
 use tribunal_engine::run::events::{Kind, Timeline};
 
 use self::layout::{Bar, LINE, Label, Layout, MARGIN, Row, Shape};
 use super::figure::{self, Figure};
+use crate::explanation::Explanation;
 use crate::timeline::summary;
 
 /// The length of an arrow's head, and half of its width.
@@ -42,6 +46,18 @@ const STYLE: &str = "\
 .sequence .fault .solid { fill: var(--fault, #f9cccc); } .sequence .fault text { fill: var(--fault-ink, #9b1c1c); font-weight: 700; }
 .sequence .remedy .solid { fill: var(--band, #f4f5f7); }
 </style>";
+
+/// Returns the events to draw for a failure. Without a timeline, a wrong answer is clearer among the operations' bars.
+pub(super) fn events_of<'a>(failure: &Explanation<'a>) -> Option<(Cow<'a, Timeline>, Vec<usize>)> {
+    if let Some((timeline, key)) = failure.key_events() {
+        return Some((Cow::Borrowed(timeline), key.to_vec()));
+    }
+
+    let summary = &failure.summary;
+    let story = failure.story.filter(|_| summary.scene.mark.is_some())?;
+    let (timeline, key) = steps::timeline(story, &summary.moments);
+    Some((Cow::Owned(timeline), key))
+}
 
 /// Returns the picture as a part of a page, once for each width of a screen.
 pub(super) fn part(timeline: &Timeline, key: &[usize], headline: &str) -> Markup {

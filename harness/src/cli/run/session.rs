@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tribunal_audit::world::versions;
 use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::driver::{Found, Results, Subtotal, Test};
 use tribunal_engine::investigate::regression::State;
@@ -34,7 +35,7 @@ use crate::cli::report::publish::{JsonOutput, publish, show};
 use crate::cli::{
     AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, interrupt, interrupted,
 };
-use next::{next_flags, with_longer_runs};
+use next::{can_help, next_flags, with_longer_runs};
 use observer::{Observer, Seen};
 pub(crate) use regressions::Regressions;
 
@@ -198,12 +199,7 @@ impl<'a> SweepCommand<'a> {
             report.statistics.extend(cpu_shares());
         }
 
-        // More seeds do not help if the system never started, or is too small for its faults.
-        let totals = &conclusion.totals;
-        let is_broken =
-            totals.operations.ok == 0 && totals.valid == 0 && !totals.undecided.is_empty();
-        let is_too_small = !subjects[0].describe().impossible_faults().is_empty();
-        if first.is_none() && results.has_swept && !is_broken && !is_too_small {
+        if first.is_none() && results.has_swept && can_help(self.command, subjects[0], conclusion) {
             let next = next_flags(
                 subjects,
                 (seeds, options),
@@ -221,10 +217,12 @@ impl<'a> SweepCommand<'a> {
         }
 
         let exit = self.answer.exit(conclusion);
+        let recording = first.and_then(|it| it.artifacts.recording.as_deref());
         let ending = Ending {
             verdict: &json_of(results, what, &report, &findings),
-            extra: html::with_subject_file(
+            extra: html::with_subject(
                 &seen.pictures(subjects, first, options.run_limit),
+                &recording.map(versions).unwrap_or_default(),
                 self.subject_file.as_deref(),
             ),
             runs: conclusion.totals.runs,

@@ -58,6 +58,13 @@ impl Family {
     pub(crate) fn explain_no_target(&self, nodes: usize) -> Option<String> {
         const NODES_MIN: usize = 3;
 
+        if self.is_cut() && nodes == 1 {
+            return Some(format!(
+                "`{}` cut no link, because faults may hit only one node: use more nodes, or another fault",
+                self.name
+            ));
+        }
+
         // `partition:majority` is named after the side that remains.
         let variant = if self.is_cut() {
             "majority"

@@ -115,7 +115,8 @@ pub(super) struct Layout {
 impl Layout {
     pub(super) fn new(timeline: &Timeline, key: &[usize], width: f64) -> Self {
         let events = with_both_ends(timeline, key);
-        let whens = whens(timeline, &events, width >= TIMES_WIDTH_MIN);
+        let has_times = width >= TIMES_WIDTH_MIN && timeline.events.iter().any(|it| it.at_ns != 0);
+        let whens = whens(timeline, &events, has_times);
         let tracks = tracks(timeline, &events);
         let letters = whens.iter().map(String::len).max().unwrap_or_default();
         let numbers = (letters as f64 * LETTER + MARGIN).ceil();

@@ -1,5 +1,6 @@
 //! Chooses the command that a report without a failure suggests next.
 
+use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Doubt};
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::search::guide::Searched;
@@ -15,6 +16,21 @@ const MAX_EVENTS: &str = "max-events";
 
 /// The factor by which runs that were too short for their faults are lengthened.
 const LONGER: f64 = 4.0;
+
+/// Returns whether more or longer runs can help. They cannot if no run got a verdict, or if the cluster is too small for
+/// its faults.
+pub(super) fn can_help(
+    command: &CommandLine,
+    subject: &dyn Subject,
+    conclusion: &Conclusion,
+) -> bool {
+    let totals = &conclusion.totals;
+    let is_broken =
+        totals.valid == 0 && !totals.undecided.is_empty() && command.value(MAX_EVENTS).is_none();
+    let is_too_small =
+        conclusion.answer() != Answer::Valid && !subject.describe().impossible_faults().is_empty();
+    !is_broken && !is_too_small
+}
 
 /// Returns the command without the limits that have ended its runs too early, or with higher ones.
 pub(super) fn with_longer_runs(
