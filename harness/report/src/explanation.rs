@@ -346,7 +346,9 @@ fn shrunk(shrinking: &Shrinking) -> String {
     let (from, to) = (grouped(shrinking.from as u64), shrinking.to as u64);
     let size = match &shrinking.run {
         None => format!("{from} to {}", counted(to, "step")),
-        Some(LesserRun { faults: (0, _), .. }) => format!("{from} to {}", counted(to, "operation")),
+        Some(run) if run.faults.0 == run.faults.1 => {
+            format!("{from} to {}", counted(to, "operation"))
+        }
         Some(LesserRun {
             faults: (all, left),
             ..

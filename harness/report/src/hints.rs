@@ -3,6 +3,8 @@
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::judge::evidence::{ErrorLine, ErrorLines};
+use tribunal_engine::run::fault_coverage::Condition;
+use tribunal_engine::search::guide::Searched;
 use tribunal_engine::util::quantity::counted;
 
 use crate::explain::shortened;
@@ -39,10 +41,15 @@ impl Report<'_> {
         } else {
             self.add_hints(&evidence.error_lines);
         }
+    }
 
-        let lacks_events = evidence.events.is_none()
+    /// Points to protocol events, if a cluster with a leader has passed without them.
+    pub(crate) fn add_events_hint(&mut self, conclusion: &Conclusion, searched: &Searched) {
+        let lacks_events = conclusion.totals.evidence.events.is_none()
             && conclusion.subjects.iter().any(|it| it.could_report_events);
-        if lacks_events && conclusion.answer() == Answer::Valid {
+        let mut classes = searched.faults.possible.iter();
+        let has_leader = classes.any(|it| it.condition == Some(Condition::AtLeader));
+        if lacks_events && has_leader && conclusion.answer() == Answer::Valid {
             self.add_fact(ADVICE, EVENTS);
         }
     }

@@ -9,7 +9,7 @@
 //!   covered    1,204 operations (1,131 ok)
 //!   faults     12 partitions, 9 kills, 1 pause
 //!   disabled   power failures, clock faults and 5 more; add them as in --faults all,disk
-//!   not tried  a crash of n1 longer than a node's 500 ms timeout
+//!   not tried  7 of 18 fault scenarios, such as one-way partition from one node
 //! ```
 
 mod doubts;
@@ -77,9 +77,14 @@ impl<'a> Report<'a> {
                 && decision.status.answer() == Answer::Valid
             {
                 report.statistics.push(Fact::new("note", reason(doubt)));
-            } else {
-                report.add_fact("untested", untested(doubt));
+                continue;
             }
+
+            // One mistake may cause several doubts, and its error is quoted once.
+            let text = untested(doubt);
+            let repeated = text.split_once(": ");
+            let repeated = repeated.filter(|(_, error)| report.headline.contains(error));
+            report.add_fact("untested", repeated.map_or(&*text, |(what, _)| what));
         }
         report
     }
@@ -327,6 +332,12 @@ fn held(conclusion: &Conclusion) -> String {
         0 => {}
         1 => text += &format!(", 1 {kind}property holds"),
         many => match statistics::best_known(conclusion) {
+            // The checker of the clients' history has the same name.
+            Some(name) if conclusion.plain_checkers() == [name.replace(' ', "-")] => {
+                let is_live = subjects.iter().all(|it| it.checks_liveness);
+                let liveness = if is_live { ", liveness" } else { "" };
+                text = format!("{name}{liveness} and {} other properties hold", many - 1);
+            }
             Some(name) => text += &format!(", {many} properties hold, including {name}"),
             None => text += &format!(", {many} {kind}properties hold"),
         },

@@ -43,6 +43,7 @@ impl Report<'_> {
                 untried_snapshot(searched, conclusion),
             );
             self.searched_faults = searched.faults.clone();
+            self.add_events_hint(conclusion, searched);
         }
 
         if searched.news.iter().any(|it| *it > 0) {
@@ -74,17 +75,19 @@ impl Report<'_> {
         let lines = [
             kinds.map(|it| it.text),
             untried_scenarios(faults, &untried),
-            untried_timer(faults, can_be_long),
             snapshot,
         ];
         let lines = Vec::from_iter(lines.into_iter().flatten());
         if !lines.is_empty() {
-            // Advice comes after the limits.
+            // Hints come after the limits.
             let limits = self.facts.iter().take_while(|it| !hints::is_hint(it));
             let fact = Fact::new(NOT_TRIED, lines.join("\nalso "));
             self.facts.insert(limits.count(), fact);
         }
 
+        let timer = untried_timer(faults, can_be_long);
+        self.statistics
+            .extend(timer.map(|text| Fact::new("untried timeout", text)));
         if untried.len() > 1 {
             let all = untried.join("; ");
             self.statistics.push(Fact::new("untried faults", all));

@@ -213,9 +213,13 @@ fn a_stated_timer_is_outlasted_or_reported() {
 #[test]
 fn a_search_names_what_it_has_not_tried() {
     let place = store("");
-    audit(&place, "lease-100", "--faults kill --time-limit 3 --runs 1")
-        .with(0)
-        .says("a crash of n1 longer than a node's 100 s timeout; short runs");
+    audit(
+        &place,
+        "lease-100",
+        "--faults kill --time-limit 3 --runs 1 -v",
+    )
+    .with(0)
+    .says("a crash of n1 longer than a node's 100 s timeout; short runs");
     assert_eq!(
         place.json("verdict.json")["search"]["untried_faults"],
         serde_json::json!([])

@@ -92,7 +92,7 @@ fn of_key(
                 request(history, &write)
             ),
             format!(
-                "Nothing replaced that update, but {} every node that serves reads lacked it.",
+                "Nothing replaced that update, but {} no node returned it.",
                 later(history, &write, read)
             ),
         ];

@@ -341,12 +341,12 @@ fn cover_by_side_searches(claim: &mut Claim, totals: &Totals) {
     for (name, searched) in totals.side_searches() {
         let nodes = counted(searched.request.nodes as u64, "node");
         let states = counted(searched.states() as u64, "state");
-        let mut detail = format!("in side search `{name}`: {nodes}, {states}");
+        let mut detail = format!("in the smaller search `{name}` ({nodes}, {states})");
         if searched.request.budget.grain != Atomicity::Packets {
-            detail += ", coarse steps";
+            detail += ", which skips some message orders";
         }
         if searched.states() < SMOKE_TEST_STATES {
-            detail += ", a smoke test";
+            detail += "; a smoke test";
         }
 
         let rows = searched.summary().coverage().into_iter();
