@@ -98,8 +98,12 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
             } else {
                 ""
             };
+            let changed = match &*recipe.changed(false).join(", ") {
+                "" => String::new(),
+                changes => format!(" (changed since then: {changes})"),
+            };
             return Err(format!(
-                "the replay differs from the recorded run; `{}` says where{hint}",
+                "the replay differs from the recorded run{changed}; `{}` says where{hint}",
                 replay_command(folder)
             ));
         }
