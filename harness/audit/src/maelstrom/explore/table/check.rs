@@ -49,6 +49,9 @@ impl Table {
                     continue;
                 };
                 if stop() {
+                    // The next search checks the rest, and none of the others again.
+                    let rest = [postponed, merges, vec![(from, input)]].concat();
+                    self.lock().unchecked.insert(kind, rest);
                     return;
                 }
                 self.check(&history);

@@ -274,7 +274,7 @@ fn executed(statistics: &Statistics, elapsed: Duration) -> Fact {
     if statistics.merges > 0 {
         text += &format!(
             "; {} of {} checked",
-            grouped(statistics.merges_checked.min(statistics.merges)),
+            grouped(statistics.merges_checked),
             counted(statistics.merges, "merge")
         );
     }
