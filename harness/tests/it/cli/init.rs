@@ -59,3 +59,12 @@ fn each_protocol_has_an_example() {
          0 init zab zab => zab.py",
     );
 }
+
+#[needs(python3)]
+#[test]
+fn the_maelstrom_example_passes() {
+    Place::new().run_all(
+        "0 init maelstrom => echo.py
+         0 audit maelstrom -w echo --nodes 1 --faults none --seed 0 -- python3 echo.py",
+    );
+}

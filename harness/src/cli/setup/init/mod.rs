@@ -1,7 +1,9 @@
 //! `tribunal init`: writes a small project whose audit passes. Its files are the templates in this folder.
 
 use std::fs;
-use std::path::PathBuf;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
 
 use tribunal_engine::util::command::quoted;
 use tribunal_report::terminal::print;
@@ -19,6 +21,7 @@ const HELP: Help = Help {
     common: &[],
     notes: "The project is a key-value store with three nodes, a client, a subject file with its schema, a test and a GitHub workflow. \
             With `jobs`, it is a job queue in Python. With `raft`, `paxos` or `zab`, it is a small implementation of that protocol. \
+            `maelstrom` and `compose` write the examples of their guides. \
             No existing file is overwritten.",
 };
 
@@ -26,7 +29,7 @@ const HELP: Help = Help {
 #[derive(Debug, clap::Args)]
 #[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The language of the server, the client and the test; or `jobs` for a job queue; or a protocol
+    /// The language of the server, the client and the test; or `jobs` for a job queue; or the example of a guide
     #[arg(default_value = "python", value_parser = SCAFFOLDS.map(|scaffold| scaffold.language))]
     language: String,
 
@@ -133,12 +136,39 @@ const ZAB: System = System {
     next: include_str!("consensus/zab.txt"),
 };
 
+const MAELSTROM: System = System {
+    description: "programs for Maelstrom's workloads",
+    bug: "",
+    files: &[
+        example!("maelstrom/python", "maelstrom.py"),
+        example!("maelstrom/python", "echo.py"),
+        example!("maelstrom/python", "broadcast.py"),
+        example!("maelstrom/python", "lin_kv.py"),
+    ],
+    next: "  tribunal audit maelstrom -w echo -- python3 echo.py",
+};
+
+const COMPOSE: System = System {
+    description: "a Compose file with a broker and its workers",
+    bug: "",
+    files: &[
+        example!("compose", "compose.yaml"),
+        example!("compose", "build-image.py"),
+        example!("compose", "worker.py"),
+        example!("compose", "tests/jobs/eventually_drained.py"),
+        example!("compose", "tests/jobs/parallel_driver_put.sh"),
+        ("broker/Cargo.toml", include_str!("compose/manifest.toml")),
+        ("broker/src/main.rs", include_str!("compose/broker.rs.txt")),
+    ],
+    next: include_str!("compose/next.txt"),
+};
+
 /// `cargo install` does not install the Python package.
 const PYTEST_NEEDS: &str =
     ", after `pip install pytest PATH`, where PATH is Tribunal's wheel or clone";
 
 // Manifests have other names here, because cargo would take a folder with a Cargo.toml for another package.
-const SCAFFOLDS: [Scaffold; 8] = [
+const SCAFFOLDS: [Scaffold; 10] = [
     Scaffold {
         language: "python",
         system: &STORE,
@@ -156,7 +186,6 @@ const SCAFFOLDS: [Scaffold; 8] = [
             ("@CLIENT@", r#""python3", "{here}/client.py""#),
             ("@BUILD@", ""),
             ("@SETUP@", ""),
-            ("@PACKAGES@", " pytest"),
         ],
         test: "pytest",
         test_needs: PYTEST_NEEDS,
@@ -178,7 +207,6 @@ const SCAFFOLDS: [Scaffold; 8] = [
                 "@SETUP@",
                 "      - uses: actions/setup-go@v6\n        with: {go-version: stable}\n",
             ),
-            ("@PACKAGES@", ""),
         ],
         test: "go test -count=1",
         test_needs: "",
@@ -215,7 +243,6 @@ const SCAFFOLDS: [Scaffold; 8] = [
                 "@SETUP@",
                 "      - uses: actions/setup-java@v5\n        with: {distribution: temurin, java-version: 17}\n",
             ),
-            ("@PACKAGES@", ""),
         ],
         test: "mvn -q test",
         test_needs: "",
@@ -234,7 +261,6 @@ const SCAFFOLDS: [Scaffold; 8] = [
             ("@CLIENT@", r#""{here}/target/debug/client""#),
             ("@BUILD@", "cargo build && "),
             ("@SETUP@", ""),
-            ("@PACKAGES@", ""),
         ],
         test: "cargo test",
         test_needs: "",
@@ -248,13 +274,15 @@ const SCAFFOLDS: [Scaffold; 8] = [
             ("test_jobs.py", include_str!("jobs/test_jobs.py")),
             ("tribunal.toml", include_str!("jobs/profile.toml")),
         ],
-        values: &[("@BUILD@", ""), ("@SETUP@", ""), ("@PACKAGES@", " pytest")],
+        values: &[("@BUILD@", ""), ("@SETUP@", "")],
         test: "pytest",
         test_needs: PYTEST_NEEDS,
     },
     Scaffold::of("raft", &RAFT),
     Scaffold::of("paxos", &PAXOS),
     Scaffold::of("zab", &ZAB),
+    Scaffold::of("maelstrom", &MAELSTROM),
+    Scaffold::of("compose", &COMPOSE),
 ];
 
 impl Scaffold {
@@ -280,6 +308,14 @@ impl Scaffold {
         }
         text
     }
+}
+
+/// Writes a file, and makes a script executable.
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
+    let mut options = fs::File::options();
+    let mut file = options.write(true).create_new(true).mode(mode).open(path)?;
+    file.write_all(text.as_bytes())
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
@@ -309,7 +345,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         let path = directory.join(name);
         let folder = path.parent().unwrap_or(directory);
         fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
-        fs::write(&path, scaffold.fill(template)).map_err(Failure::cannot("write", &path))?;
+        write(&path, &scaffold.fill(template)).map_err(Failure::cannot("write", &path))?;
         text += &format!("  {name}\n");
     }
 

@@ -10,12 +10,12 @@ jobs:
       - uses: actions/checkout@v6
 @SETUP@      - uses: actions/setup-python@v6
         with: {python-version: '3.12'}
-      - run: pip install "${TRIBUNAL_WHEEL:?set this repository variable}"@PACKAGES@
+      - run: pip install "${TRIBUNAL_WHEEL:?set this repository variable}"
         env:
           TRIBUNAL_WHEEL: ${{ vars.TRIBUNAL_WHEEL }}
       # Virtual time needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: @TEST@
+      - run: @BUILD@tribunal audit subject.toml --virtual-time --runs 200
       - uses: actions/upload-artifact@v7
         if: failure()
         with: {name: tribunal, path: target/tribunal}
