@@ -44,10 +44,10 @@ class Replica:
     def execute(self, command: list[Any]) -> None:
         kind, key, old, new, client, request = command
         reply: Body = {"type": f"{kind}_ok"}
-        if kind != "write" and key not in self.values:
+        if kind == "read":
+            reply["value"] = self.values.get(key)
+        elif kind == "cas" and key not in self.values:
             reply = {"type": "error", "code": 20}
-        elif kind == "read":
-            reply["value"] = self.values[key]
         elif kind == "cas" and self.values[key] != old:
             reply = {"type": "error", "code": 22}
         else:

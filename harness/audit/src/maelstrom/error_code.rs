@@ -1,5 +1,7 @@
 //! The error codes of Maelstrom's protocol, and which of them are certain to mean that nothing happened.
 
+use tribunal_histories::EventRecord;
+
 pub(super) const TIMEOUT: i64 = 0;
 pub(super) const NODE_NOT_FOUND: i64 = 1;
 pub(super) const NOT_SUPPORTED: i64 = 10;
@@ -30,4 +32,10 @@ pub(super) fn meaning(code: i64) -> (&'static str, bool) {
     known.map_or(("unknown", false), |(_, name, is_definite)| {
         (name, *is_definite)
     })
+}
+
+/// Returns whether an operation has ended with the error that its key does not exist.
+pub(super) fn is_absent(end: &EventRecord) -> bool {
+    let code = end.error.as_name().and_then(|it| it.split(' ').next());
+    code.and_then(|it| it.parse().ok()) == Some(KEY_DOES_NOT_EXIST)
 }

@@ -1,19 +1,22 @@
 //! The verdict on a run. It depends on what clients saw, on nodes that violated the protocol, and on how the run ended.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
-use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::evidence::{Evidence, Omission};
 use tribunal_engine::judge::level::{self, Objects};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
 use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driven;
 use tribunal_engine::subject::Observed;
-use tribunal_histories::{Digest, EventRecord, History, Trace};
+use tribunal_histories::{Digest, EventRecord, History, Kind, Trace};
 
 use super::cluster::Cluster;
 use super::convergence::mark_settled;
+use super::error_code::is_absent;
 use super::exam::ExamResult;
 use super::plan::Plan;
 use super::setup::WorldSetup;
@@ -138,9 +141,28 @@ impl EndedRun {
                 evidence.counts.add(Obligation::NodeEvents { node }, 0);
             }
         }
+        if denies_written_key(&self.events) {
+            evidence.omit(Omission::AbsenceUnchecked);
+        }
         level::add_evidence(&outcomes.history, &outcomes.verdict, &mut evidence);
         Observed::new(outcomes, evidence)
     }
+}
+
+/// Returns whether a read that began after a write of its key had completed was told that there is no such key.
+fn denies_written_key(events: &[EventRecord]) -> bool {
+    let (mut written, mut late_readers) = (BTreeSet::new(), BTreeSet::new());
+    events.iter().any(|event| {
+        match (&*event.function, event.kind) {
+            ("write", Kind::Ok) => drop(written.insert(&event.key)),
+            ("read", Kind::Invoke) if written.contains(&event.key) => {
+                late_readers.insert(event.process);
+            }
+            ("read", _) => return late_readers.remove(&event.process) && is_absent(event),
+            _ => {}
+        }
+        false
+    })
 }
 
 /// Returns the finding about a node that violated the protocol or an assertion, if one did.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::Duration;
 
+use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::plan::generator::{Call, Context, Generator, scripted, seq, sleep};
@@ -16,7 +17,7 @@ use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
 use tribunal_engine::recovery::{
     Baseline, Ended, Record, Recoverable, UnusedCalls, Workload, fresh, operations, probes,
-    take_gaps,
+    replicas, take_gaps,
 };
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_engine::run::system::drive::{Driver, End, Options};
@@ -24,7 +25,7 @@ use tribunal_histories::{EventRecord, Kind, NodeId, NodeSet, Process, Value};
 
 use super::cluster::Cluster;
 use super::codec::function;
-use super::error_code::KEY_DOES_NOT_EXIST;
+use super::error_code::is_absent;
 use super::exam::{ExamPlan, ExamResult};
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
@@ -210,7 +211,7 @@ impl<'a> Exam<'a> {
 
     /// Lists the operations that end in these events.
     fn ended(&self, events: &[EventRecord], clients: usize) -> Vec<Ended> {
-        let (mut open, absent) = (BTreeMap::new(), format!("{KEY_DOES_NOT_EXIST} "));
+        let mut open = BTreeMap::new();
         let ended = events.iter().filter_map(|event| {
             let Process::Client(process) = event.process else {
                 return None;
@@ -228,14 +229,10 @@ impl<'a> Exam<'a> {
             }
 
             let (call, thread) = (open.remove(&process)?, process as usize % clients);
-            let is_absent = event
-                .error
-                .as_name()
-                .is_some_and(|it| it.starts_with(&absent));
             let (kind, value) = match event.kind {
                 Kind::Ok => (Kind::Ok, event.value.clone()),
                 // A node that finds no key has served the read.
-                _ if is_absent && self.record.workload.declarations.is_read(&call) => {
+                _ if is_absent(event) && self.record.workload.declarations.is_read(&call) => {
                     (Kind::Ok, Value::Nil)
                 }
                 kind => (kind, event.error.clone()),
@@ -257,6 +254,8 @@ impl<'a> Exam<'a> {
     fn run(&mut self) -> ExamResult {
         self.record.heal(self.now_us(), 0);
         operations::examine(self);
+        let nodes = NodeSet::all(self.cluster.nodes());
+        replicas::examine(self, &[nodes], NodeSet::EMPTY);
 
         let (world, mut result) = (&self.cluster.world, ExamResult::default());
         let doubt = if world.setup.time == Time::Real {
@@ -358,6 +357,15 @@ impl Recoverable for Exam<'_> {
         self.perform(scripted(
             calls.into_iter().map(|(thread, call)| (0, thread, call)),
         ))
+    }
+
+    fn replicas(&mut self) -> Vec<ReplicaPosition> {
+        let (now_us, world) = (self.cluster.now_us(), &mut self.cluster.world);
+        // A stepped run reads the events after each step.
+        if !world.setup.is_stepped() {
+            world.events.poll(now_us);
+        }
+        world.events.replicas()
     }
 
     fn inject(&mut self, _: &Fault) {

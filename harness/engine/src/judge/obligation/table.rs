@@ -233,6 +233,8 @@ table! {
             "no replica answered the last read of key {key}, so its value may be lost: see the logs";
         DeletesNotOrdered => EveryRun, None,
             "in a run, the level was checked without deletes and the reads that may have seen them: the workload register has none";
+        AbsenceUnchecked => EveryRun, None,
+            "reads got error 20 for a key that had been written, which counts only as a refusal: to have an absent key checked, reply `read_ok` with a null value";
         OptionUnused { option: String, why: String } => EveryRun, None,
             "`{option}` had no effect: {why}";
 
