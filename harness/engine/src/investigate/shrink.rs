@@ -295,12 +295,13 @@ impl Shrinker<'_> {
         let interrupted = budget.interrupted;
         let (trials, mut shrunk) = (self.trials, Shrunk::default());
         if trials.subject.has_real_programs() {
-            let fails = |script: &Script| {
-                trials
-                    .failing(script, 0, 0, &AtomicU64::new(0), interrupted)
+            // A run that still fails with a weaker fault is the smaller one.
+            let script = best.script.clone();
+            let needs = Needs::find(script, &trials.subject.layout(), |weaker| {
+                let run = trials.failing(weaker, 0, 0, &AtomicU64::new(0), interrupted);
+                run.map(|run| *best = Failing::of(weaker, Some(run)))
                     .is_some()
-            };
-            let needs = Needs::find(best.script.clone(), &trials.subject.layout(), fails);
+            });
             shrunk.needs = Some(needs).filter(|_| !interrupted());
 
             // Without any operation, the script could never show that a fixed program works.

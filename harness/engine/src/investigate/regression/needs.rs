@@ -140,7 +140,11 @@ impl Needs {
     }
 
     /// Returns the kinds without which a failing script passes.
-    pub fn find(mut script: Script, layout: &Layout, fails: impl Fn(&Script) -> bool) -> Self {
+    pub fn find(
+        mut script: Script,
+        layout: &Layout,
+        mut fails: impl FnMut(&Script) -> bool,
+    ) -> Self {
         let mut needed = Self::default();
         // Restarts and stops are tried last, because stronger faults turn into them.
         while let Some(kind) = Injected::of_script(&script, layout)
