@@ -5,28 +5,27 @@
 //! replace the operations by the usual workload. If the program has become slower, the script is also
 //! [fitted](super::pace) to it.
 
+mod variants;
+
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_core::draw::Draw;
 use tribunal_histories::{History, NodeId, Outcome};
 
-use super::cuts::{AFTERMATH_US, LONG_WARM_UP, renamings};
+use self::variants::{variant, with_later_read};
+use super::cuts::renamings;
 use super::pace::Pace;
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
 use crate::judge::Outcomes;
 use crate::judge::evidence::{Evidence, Omission};
-use crate::plan::affinity::Affinity;
-use crate::plan::declarations::Declarations;
-use crate::plan::nemesis::{MemberChange, log_uniform};
-use crate::plan::script::parts::Part;
-use crate::plan::script::{Script, ScriptedOperation};
-use crate::plan::stream::Stream;
+use crate::plan::nemesis::MemberChange;
+use crate::plan::script::Script;
 use crate::run::coverage::{Operations, TRIES};
 use crate::subject::{Attempt, Observed, Scripted};
 use crate::util::deadline::Deadline;
+use crate::util::quantity::counted;
 
 /// The fewest runs of a search that is cut short. They give three nodes their roles in every order.
 const RUNS_MIN: usize = 6;
@@ -161,13 +160,22 @@ impl Search<'_> {
         let declarations = self.subject.declarations();
         let script = &self.scripts[number % self.scripts.len()];
         let affinity = self.subject.cluster().map(|it| script.affinity(it));
+        let variant = |number| {
+            variant(
+                script,
+                declarations,
+                number,
+                affinity,
+                self.allowance.outage_max_us,
+            )
+        };
 
         let (script, mut attempt) = if number == self.allowance.runs {
             with_later_read(&self.scripts[0], declarations, number)
         } else if number < self.renamed() {
-            variant(script, declarations, number / self.scripts.len(), affinity)
+            variant(number / self.scripts.len())
         } else {
-            variant(script, declarations, number, affinity)
+            variant(number)
         };
         attempt.number = self.first_attempt() + number;
         (script, attempt)
@@ -205,8 +213,16 @@ impl Search<'_> {
 
     /// Runs the first script as it is.
     fn run_first(&mut self, stop: &dyn Fn() -> bool) {
+        let declarations = self.subject.declarations();
+        let mut operations = self.scripts[0].operations.iter();
+        self.seen().script_reads = operations.any(|it| it.is_read(declarations));
+
         (self.found, self.done) = (self.trial(0, stop), 1);
-        if self.found.is_none() && self.seen().lacks_success {
+        let needs_read = {
+            let seen = self.seen();
+            seen.lacks_success || seen.has_only_failed_reads()
+        };
+        if self.found.is_none() && needs_read {
             self.found = self.trial(self.allowance.runs, stop);
         }
     }
@@ -303,28 +319,6 @@ impl Search<'_> {
     }
 }
 
-/// Returns the script itself with its last read repeated at the end. A fixed program may refuse or delay the few
-/// operations that the failure needed.
-fn with_later_read(
-    script: &Script,
-    declarations: Declarations,
-    number: usize,
-) -> (Script, Attempt) {
-    let mut longer = script.clone();
-    longer.add_final(
-        script
-            .operations
-            .iter()
-            .rfind(|it| it.is_read(declarations)),
-    );
-    let attempt = Attempt {
-        number,
-        variation: 0,
-        shared_us: 0,
-    };
-    (longer, attempt)
-}
-
 /// Returns a node that served no client after the faults of an otherwise valid run.
 fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
     if run.verdict.answer() != Answer::Valid {
@@ -360,6 +354,8 @@ struct Seen {
     is_exact_refused: bool,
     /// The numbers of the valid runs.
     valid: BTreeSet<usize>,
+    /// True if the script has a read, so that only a successful one can show a fix.
+    script_reads: bool,
     reads: Operations,
     updates: Operations,
     checks: Checks,
@@ -379,6 +375,11 @@ impl Seen {
         operations
             .take(script.operations.len().max(1))
             .any(|it| it.outcome != Outcome::Ok)
+    }
+
+    fn has_only_failed_reads(&self) -> bool {
+        let least = if self.script_reads { 1 } else { TRIES };
+        self.reads.ok == 0 && self.reads.total() >= least
     }
 
     /// Counts the reads and updates of a run, apart from those that a healthy system may refuse.
@@ -457,9 +458,13 @@ impl Seen {
             return State::Undecided { why };
         }
         // A program that refuses everything cannot show the failure either.
-        let mut kinds = [("read", self.reads), ("update", self.updates)].into_iter();
-        if let Some((kind, ended)) = kinds.find(|it| it.1.ok == 0 && it.1.total() >= TRIES) {
-            let why = format!("no {kind} succeeded in {} attempts", ended.total());
+        let refused = match self.updates {
+            _ if self.has_only_failed_reads() => Some(("read", self.reads)),
+            updates => (updates.ok == 0 && updates.total() >= TRIES).then_some(("update", updates)),
+        };
+        if let Some((kind, ended)) = refused {
+            let attempts = counted(ended.total(), "attempt");
+            let why = format!("no {kind} succeeded in {attempts}");
             return State::Undecided { why };
         }
         if !self.has_trigger_of(script) {
@@ -481,113 +486,6 @@ impl Seen {
         match script.holds.iter().rfind(|hold| hold.strikes_us.is_some()) {
             Some(last) => self.points.contains(&last.point),
             None => script.holds.is_empty() || !self.points.is_empty(),
-        }
-    }
-}
-
-/// Returns a numbered variant of a script. The first is the script itself, and the next ones only rename its nodes.
-fn variant(
-    script: &Script,
-    declarations: Declarations,
-    number: usize,
-    cluster: Option<Affinity>,
-) -> (Script, Attempt) {
-    let mut attempt = Attempt {
-        number,
-        variation: 0,
-        shared_us: 0,
-    };
-    if number == 0 {
-        return (script.clone(), attempt);
-    }
-
-    // A long warm-up stays as it is, so that the variants share a snapshot of it.
-    let is_long = |end_us: &u64| {
-        let early = script.operations.partition_point(|it| it.at_us < *end_us);
-        early >= LONG_WARM_UP
-            && script
-                .faults
-                .iter()
-                .any(|it| it.0 > *end_us && !it.1.is_end())
-    };
-    attempt.shared_us = script
-        .warm_up
-        .map(|it| it.at_us)
-        .filter(is_long)
-        .unwrap_or_default();
-    let (mut parts, mut later): (Vec<_>, Vec<_>) = script
-        .parts()
-        .into_iter()
-        .partition(|it| it.at_us() < attempt.shared_us);
-
-    let names = renamings(cluster.map_or(1, |it| it.nodes));
-    if let Some(affinity) = cluster {
-        later
-            .iter_mut()
-            .for_each(|part| part.rename(&names[number % names.len()], affinity));
-    }
-    if number >= names.len() {
-        attempt.variation = number as u64;
-        let rng = &mut Stream::NEARBY_RUN.of(attempt.variation);
-        retime(&mut later, attempt.shared_us, rng);
-        repeat_last_read(&mut later, declarations, rng);
-    }
-
-    parts.append(&mut later);
-    let mut script = script.with(&parts);
-    script.operations.sort_by_key(|it| (it.is_last, it.at_us));
-
-    // Few operations must be timed exactly, whereas a whole workload has some at every moment.
-    if attempt.shared_us == 0 && !(number / names.len()).is_multiple_of(3) {
-        let operations = script
-            .operations
-            .drain(..)
-            .filter(|it| !it.is_last)
-            .map(|it| it.at_us);
-        let last_us = operations.chain(script.faults.iter().map(|it| it.0)).max();
-        script.workload_until_us = Some(last_us.unwrap_or_default() + AFTERMATH_US);
-    }
-    (script, attempt)
-}
-
-/// Stretches the time after `origin_us`, because a shrunk fault lasts just long enough, and delays operations a little.
-fn retime(parts: &mut [Part], origin_us: u64, rng: &mut Draw) {
-    let (percent, jitter_us) = (
-        *rng.pick(&[0, 0, 25, 50, 100]),
-        log_uniform(rng, 100, 16_000),
-    );
-    let delay_us = |at_us: u64| at_us.saturating_sub(origin_us) * percent / 100;
-
-    let mut previous_us = 0;
-    for part in parts.iter_mut().filter(|it| !it.is_last()) {
-        let by_us = delay_us(part.at_us());
-        match part {
-            Part::Operation(operation) => {
-                previous_us = previous_us.max(operation.at_us + by_us + rng.below(jitter_us));
-                operation.at_us = previous_us;
-            }
-            Part::Fault(events, _) => events.iter_mut().for_each(|it| it.0 += delay_us(it.0)),
-            Part::Hold(_) => {}
-        }
-        if let Part::Fault(_, Some(hold)) | Part::Hold(hold) = part {
-            hold.at_us += by_us;
-            hold.strikes_us = hold.strikes_us.map(|it| it + by_us);
-            hold.within_us.0 += delay_us(hold.within_us.0);
-            hold.within_us.1 += delay_us(hold.within_us.1) + 16 * jitter_us;
-        }
-    }
-}
-
-/// Repeats the last read, which shows the failure if it comes at the right moment.
-fn repeat_last_read(parts: &mut Vec<Part>, declarations: Declarations, rng: &mut Draw) {
-    let last = parts.iter().filter_map(Part::operation).next_back();
-    if let Some(read) = last.filter(|it| it.is_read(declarations)).cloned() {
-        for _ in 0..4 {
-            let at_us = read.at_us + log_uniform(rng, 10_000, 1_000_000);
-            parts.push(Part::Operation(ScriptedOperation {
-                at_us,
-                ..read.clone()
-            }));
         }
     }
 }

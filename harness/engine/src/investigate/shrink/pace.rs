@@ -176,7 +176,7 @@ fn outage_events(part: &Part) -> &[(u64, usize, Fault)] {
 }
 
 /// Returns the length of the longest outage. One without an end lasts until the last operation.
-fn longest_outage_us(script: &Script) -> u64 {
+pub(super) fn longest_outage_us(script: &Script) -> u64 {
     let parts = script.parts();
     let last_us = parts.iter().rfind(|it| it.is_load()).map_or(0, Part::at_us);
 

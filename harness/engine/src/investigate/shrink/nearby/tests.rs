@@ -7,6 +7,7 @@ use tribunal_histories::{EventRecord, Kind, Process, Value};
 use super::*;
 use crate::investigate::shrink::tests::{failing_run, write};
 use crate::judge::{history_of, holds};
+use crate::plan::affinity::Affinity;
 use crate::plan::nemesis::Fault;
 
 const SECOND_US: u64 = 1_000_000;
