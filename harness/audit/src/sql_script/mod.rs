@@ -11,6 +11,7 @@
 //! but not in which order overlapping ones took effect. A client finds that out by running the script.
 
 mod logged;
+mod subset;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -109,6 +110,14 @@ pub(crate) struct Script {
     pub(crate) setup: Vec<String>,
     /// The statements that insert the starting rows.
     pub(crate) rows: Vec<String>,
+    /// The same rows as literals, and the statement for one of them.
+    #[serde(default)]
+    table: BTreeMap<String, String>,
+    #[serde(default)]
+    insert: String,
+    /// The sets of sessions that may be [enough](subset), smallest first.
+    #[serde(default)]
+    pub(crate) subsets: Vec<Vec<usize>>,
     /// Sorted by their points.
     pub(crate) blocks: Vec<Block>,
     pub(crate) is_complete: bool,
@@ -159,6 +168,13 @@ fn block(steps: Vec<Step>, session: usize, (first, last): (usize, usize), is_lat
             span.0.midpoint(span.1)
         },
     }
+}
+
+/// Fills in the statement that inserts a row, for each row of a table.
+fn inserts(statement: &str, table: &BTreeMap<String, String>) -> Vec<String> {
+    let rows = table.iter();
+    rows.map(|(key, value)| statement.replace("{key}", key).replace("{value}", value))
+        .collect()
 }
 
 /// Returns the keys that matter, or `None` for all. These are the keys of several steps, and that of each first step,
@@ -247,10 +263,9 @@ impl Script {
     /// Returns the script for a run, if it has a counterexample and its clients spoke SQL.
     pub(crate) fn of_run(folder: &Path, run: &Outcomes) -> Option<Self> {
         // A wrong result ends the run, and gives it its headline.
-        let invocations = wrong_result(&run.history)
-            .map_or_else(|| involved(&run.history, &run.verdict), |it| vec![it])
-            .into_iter()
-            .map(|it| run.history.record(it));
+        let wrong = wrong_result(&run.history);
+        let positions = wrong.map_or_else(|| involved(&run.history, &run.verdict), |it| vec![it]);
+        let invocations = positions.iter().map(|it| run.history.record(*it));
         let operations = Vec::from_iter(invocations.filter_map(|event| match event.process {
             Process::Client(process) => Some((process, event.time_ns?)),
             _ => None,
@@ -262,12 +277,15 @@ impl Script {
             .filter(|it| it.operations == operations);
         tried.or_else(|| {
             let log = fs::read_to_string(folder.join(statement_log::FILE)).ok()?;
-            let is_cycle = matches!(&decisive(&run.verdict).judgement,
-                Judgement::Invalid { counterexample: Counterexample::Transactions { cycles, .. } } if !cycles.is_empty());
-            Some(Self {
-                is_cycle: is_cycle && wrong_result(&run.history).is_none(),
-                ..Self::of_log(&log, operations)?
-            })
+            let mut script = Self::of_log(&log, operations)?;
+            if let Judgement::Invalid { counterexample } = &decisive(&run.verdict).judgement
+                && let Counterexample::Transactions { cycles, broken, .. } = counterexample
+                && wrong.is_none()
+            {
+                script.is_cycle = !cycles.is_empty();
+                script.subsets = subset::violating(&run.history, &positions, *broken);
+            }
+            Some(script)
         })
     }
 
@@ -338,12 +356,10 @@ impl Script {
         Some(Self {
             operations,
             setup: Vec::from_iter(setup.statements.iter().map(|it| it.sql.to_owned())),
-            rows: rows
-                .iter()
-                .filter_map(|(key, value)| {
-                    Some(insert?.replace("{key}", key).replace("{value}", value))
-                })
-                .collect(),
+            rows: insert.map(|it| inserts(it, &rows)).unwrap_or_default(),
+            table: rows,
+            insert: insert.cloned().unwrap_or_default(),
+            subsets: Vec::new(),
             blocks: blocks(&named, &others, &locks, &matters),
             is_complete: insert.is_some(),
             is_cycle: false,
@@ -366,7 +382,13 @@ impl Script {
             sql,
             remarks: Vec::new(),
         };
+        let sessions = BTreeSet::from_iter(self.blocks.iter().map(|it| it.session));
+        let is_subset = (1..=self.operations.len()).any(|it| !sessions.contains(&it));
         let comment = match self.trial {
+            Trial::Reproduced if is_subset => {
+                "-- Reproduced: Tribunal ran this script in a new table. With these starting rows, the anomaly needs no other transaction."
+                    .to_owned()
+            }
             Trial::Reproduced => {
                 "-- Reproduced: Tribunal ran this script in a new table, and got the results shown."
                     .to_owned()

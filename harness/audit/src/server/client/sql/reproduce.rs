@@ -65,9 +65,21 @@ impl Runner<'_> {
         Ok(trial)
     }
 
-    /// Removes transactions that the counterexample does not name, for as long as its own keep their results.
+    /// Removes transactions, for as long as the others keep their results and their anomaly.
     fn shrink(&mut self, script: &mut Script) -> Result<(), SetupError> {
         let (began, mut end) = (Instant::now(), script.blocks.len());
+        for sessions in script
+            .subsets
+            .iter()
+            .take_while(|_| began.elapsed() < SEARCH_MAX)
+        {
+            let (rows, blocks) = script.only(sessions);
+            if self.run(&rows, &blocks)?.is_none() {
+                (script.rows, script.blocks) = (rows, blocks);
+                return Ok(());
+            }
+        }
+
         while let Some(other) = script.blocks[..end].iter().rposition(|it| it.session == 0) {
             if began.elapsed() > SEARCH_MAX {
                 break;
