@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
-use tribunal_engine::investigate::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
+use tribunal_engine::investigate::finding::{Finding, Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::judge::level::STALE_READ;
 use tribunal_engine::judge::signature_of;
@@ -343,23 +343,18 @@ fn replay_warning(finding: &Finding) -> Option<String> {
 }
 
 fn shrunk(shrinking: &Shrinking) -> String {
-    let (from, to) = (grouped(shrinking.from as u64), shrinking.to as u64);
-    let size = match &shrinking.run {
-        None => format!("{from} to {}", counted(to, "step")),
-        Some(run) if run.faults.0 == run.faults.1 => {
-            format!("{from} to {}", counted(to, "operation"))
-        }
-        Some(LesserRun {
-            faults: (all, left),
-            ..
-        }) => {
-            format!(
-                "{from} to {} and from {all} to {}",
-                counted(to, "operation"),
-                counted(*left as u64, "fault")
-            )
-        }
+    let operations = (shrinking.from, shrinking.to);
+    let sizes = match &shrinking.run {
+        None => vec![(operations, "step")],
+        Some(run) if run.faults.0 == run.faults.1 => vec![(operations, "operation")],
+        Some(run) if shrinking.from == shrinking.to => vec![(run.faults, "fault")],
+        Some(run) => vec![(operations, "operation"), (run.faults, "fault")],
     };
+    let describe = |((from, to), noun): ((usize, usize), &str)| {
+        format!("{} to {}", grouped(from as u64), counted(to as u64, noun))
+    };
+    let size = Vec::from_iter(sizes.into_iter().map(describe)).join(" and from ");
+
     let end = if shrinking.minimal {
         "nothing more can be removed"
     } else {

@@ -215,6 +215,13 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
         ));
     };
 
+    if is_at_start(timeline, after) {
+        let reruns = reruns([before, after], false);
+        return Some(format!(
+            "it depends on the timing from the start ({reruns})"
+        ));
+    }
+
     let turning = turning_events(timeline);
     let happened = turning.iter().map(|&index| {
         let event = &timeline.events[index];
@@ -241,6 +248,15 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
         when([before, after]),
         reruns([before, after], is_fault)
     ))
+}
+
+/// Returns whether nothing but the nodes' start comes before a moment. No event there is to blame, because reruns from
+/// before it draw other random timeouts.
+fn is_at_start(timeline: &Timeline, odds: Odds) -> bool {
+    let earlier = &timeline.events[..timeline.index_at(1_000 * odds.at_us as i64)];
+    earlier
+        .iter()
+        .all(|it| it.kind == Kind::Log || it.kind.group() == Kind::Disk.group())
 }
 
 /// Compares the reruns on both sides of a jump in the odds: `8 of 8 reruns fail with this fault, and none without it`.
@@ -270,7 +286,7 @@ fn share(odds: Odds) -> String {
 /// Returns the events at the jump in the odds: a fault with what it has discarded, or else the last event before the
 /// odds were high. Empty if the measurement is too coarse to single one out.
 pub fn turning_events(timeline: &Timeline) -> Vec<usize> {
-    let Some([before, after]) = timeline.jump() else {
+    let Some([before, after]) = timeline.jump().filter(|it| !is_at_start(timeline, it[1])) else {
         return Vec::new();
     };
     let events = &timeline.events;

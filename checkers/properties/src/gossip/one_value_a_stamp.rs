@@ -66,9 +66,13 @@ impl Property for OneValueAStamp {
             shown.spread |= spread;
             if shown.value != entry.value {
                 let (named, time, author) = (NamedCell(cell(&entry)), entry.time, entry.author);
+                let other = if shown.by == node {
+                    "its earlier self".to_owned()
+                } else {
+                    shown.by.to_string()
+                };
                 return Err(INFO.broken(format!(
-                    "{node} and {} hold different values of {named} with the same stamp {time}@{author}",
-                    shown.by
+                    "{node} and {other} hold different values of {named} with the same stamp {time}@{author}"
                 )));
             }
         }

@@ -44,8 +44,13 @@ impl Property for SameOperations {
             let entry = self.ever.entry((index, record.term));
             let (prefix, first) = *entry.or_insert((record.prefix, node));
             if prefix != record.prefix {
+                let other = if first == node {
+                    "its earlier self".to_owned()
+                } else {
+                    first.to_string()
+                };
                 return Err(INFO.broken(format!(
-                    "{node} and {first} have different logs up to the operation of view {} at index {index}",
+                    "{node} and {other} have different logs up to the operation of view {} at index {index}",
                     record.term,
                 )));
             }

@@ -117,7 +117,7 @@ impl EpochOrder {
         }
 
         Err(INFO.broken(format!(
-            "{node} does not have the {index} transactions of the initial history of epoch {epoch} on disk, and {why}"
+            "{node} does not have the initial history of epoch {epoch}, of length {index}, on disk, and {why}"
         )))
     }
 }

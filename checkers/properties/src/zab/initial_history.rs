@@ -44,8 +44,8 @@ impl Property for InitialHistory {
             if end >= later.start && later.at(end) != Some(earlier.last()) {
                 let (first, second) = (epoch.min(*other), epoch.max(*other));
                 return Err(INFO.broken(format!(
-                    "{node} was established in epoch {epoch}, and the {end} transactions of the initial history of \
-                     epoch {first} are not a prefix of that of epoch {second}"
+                    "{node} was established in epoch {epoch}, and the initial history of epoch {first}, of length \
+                     {end}, is not a prefix of that of epoch {second}"
                 )));
             }
         }

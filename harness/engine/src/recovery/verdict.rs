@@ -50,7 +50,8 @@ impl Stall {
             step: 0,
             nodes: work.nodes.iter().collect(),
         };
-        let because = "These operations came after the last one shown, one at a time.".to_owned();
+        let because = "After the last operation shown, clients went on with others, one at a time."
+            .to_owned();
         let verdict = Verdict::new(
             LIVENESS,
             Judgement::Invalid { counterexample },

@@ -266,7 +266,7 @@ impl<'a> Scale<'a> {
         let mut candidates = Vec::new();
         let mut counts: BTreeMap<Digest, u32> = BTreeMap::new();
         let consequences = self.consequences();
-        let routine = self.routine_messages();
+        let routine = self.routine_events();
         for (index, event) in self.timeline.events.iter().enumerate() {
             if (event.is_heartbeat || routine.contains(&index))
                 && !self.carries_update(event)

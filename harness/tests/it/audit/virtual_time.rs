@@ -155,14 +155,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     says(&ended.out, &told);
     says(&place.file("summary.md"), &[" s  fault ", "  kill n1"]);
     says(&place.file("failure.svg"), &["<title>kill n1"]);
-    says(
-        &ended.out,
-        &[
-            "gave the wrong answer",
-            "it went wrong ",
-            "-smaller --debug n",
-        ],
-    );
+    says(&ended.out, &["it went wrong ", "-smaller --debug n"]);
 
     let logs = |flags: &str| place.run(&format!("logs {flags}")).with(0).out;
     let all = logs("");

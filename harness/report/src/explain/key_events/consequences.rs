@@ -5,8 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_engine::run::events::{Event, Kind};
 use tribunal_histories::Digest;
 
+use super::routine::{kind_of, value_of};
 use super::{ANNOUNCEMENTS, BURST_NS, CULPRITS_FEW, LINES_MAX, REACH_NS, STATE, Scale, is_notable};
 use crate::timeline::{gist, overtaker};
+
+/// The weight of an event that shows how a disputed value has spread, or what a stuck node does.
+const EVIDENCE: f64 = 100.0;
+
+/// A shorter value may be part of another text by chance.
+const VALUE_MIN: usize = 4;
 
 impl Scale<'_> {
     /// Weighs the events that matter because of others: the changes that a power failure undid, and the messages that an
@@ -49,7 +56,65 @@ impl Scale<'_> {
         }
         self.add_announcements(&mut weights);
         self.add_faults_near_lines(&mut weights);
+        self.add_disputed_values(&mut weights);
+        self.add_last_exchange(&mut weights);
         weights
+    }
+
+    /// Weighs the first events of each kind that have a value of the protocol events in the counterexample, and concern
+    /// the nodes that printed those. The message that led to the last of them may have been summarised without it.
+    fn add_disputed_values(&self, weights: &mut BTreeMap<usize, f64>) {
+        let events = &self.timeline.events[..=self.failure];
+        let bare = |text: &str| text.replace(char::is_whitespace, "");
+        let culprits = events
+            .iter()
+            .filter(|it| it.is_culprit && it.kind == Kind::Log);
+        let lanes = BTreeSet::from_iter(culprits.clone().map(|it| it.lane));
+        let values = culprits.filter_map(|it| value_of(it).map(bare));
+
+        if value_of(&events[self.failure]).is_some() {
+            let cause = self.last_received(self.failure).into_iter().take(1);
+            weights.extend(cause.map(|it| (it, EVIDENCE)));
+        }
+        for value in BTreeSet::from_iter(values.filter(|it| it.len() >= VALUE_MIN)) {
+            let mut kinds = BTreeSet::new();
+            for (index, event) in events.iter().enumerate() {
+                let is_near = match event.kind {
+                    Kind::Log => lanes.contains(&event.lane),
+                    kind => kind.is_message() && lanes.contains(&event.to),
+                };
+                if is_near
+                    && bare(&event.text).contains(&value)
+                    && kinds.insert((event.lane, event.to, kind_of(event)))
+                {
+                    weights.insert(index, EVIDENCE);
+                }
+            }
+        }
+    }
+
+    /// Weighs the last messages from and to a node that is stuck. They repeat, and show what it waits for.
+    fn add_last_exchange(&self, weights: &mut BTreeMap<usize, f64>) {
+        let events = &self.timeline.events[..=self.failure];
+        let is_stall = events
+            .iter()
+            .all(|it| !it.is_culprit || it.kind == Kind::Fault);
+        let Event { kind, lane, .. } = events[self.failure];
+        if kind != Kind::Log || !is_stall {
+            return;
+        }
+
+        let is_message = |it: &Event| it.kind == Kind::Message && self.is_between_nodes(it);
+        let Some(sent) = events
+            .iter()
+            .rposition(|it| is_message(it) && it.lane == lane)
+        else {
+            return;
+        };
+        let received = events[..sent]
+            .iter()
+            .rposition(|it| is_message(it) && it.to == lane);
+        weights.extend([sent].into_iter().chain(received).map(|it| (it, EVIDENCE)));
     }
 
     /// Weighs the faults that overlap or closely follow the counterexample of a log line. A lost job is noticed only at the

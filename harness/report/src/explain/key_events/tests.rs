@@ -181,3 +181,16 @@ fn messages_are_left_out_if_protocol_events_tell_the_story() {
     assert!(key_events_with([vote()]).contains(&2_500));
     assert!(!key_events_with([vote(), (2_900, role)]).contains(&2_500));
 }
+
+#[test]
+fn a_stuck_node_is_shown_with_its_last_exchange() {
+    let mut timeline = timeline_with([(2_901, event(Kind::Message, 1, Some(0), "Append 7"))]);
+    timeline.events[2_999] = Event {
+        at_ns: timeline.events[2_999].at_ns,
+        ..event(Kind::Log, 1, None, "n2 did not catch up")
+    };
+
+    let key = key_events(&timeline, &History::default(), &[], None);
+
+    assert!(key.contains(&2_900) && key.contains(&2_901), "{key:?}");
+}

@@ -100,7 +100,7 @@ impl<'a> FailureSteps<'a> {
                     headline.what += &format!("; the answers came from {one} and {other}");
                 }
             }
-            (_, Some(node)) if self.marked.is_wrong_known => {
+            (_, Some(node)) if self.marked.blames_node(&headline.what) => {
                 headline.what += &format!("; {node} gave the wrong answer")
             }
             _ => {}

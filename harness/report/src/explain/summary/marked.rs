@@ -4,6 +4,7 @@ use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::judge::culprits::{culprits, wrong_answer};
+use tribunal_engine::judge::level::LOST_WRITE;
 use tribunal_histories::{History, Operation, Outcome};
 
 use super::scene::BarLook;
@@ -58,7 +59,10 @@ impl MarkedOperations {
         let is_disagreement = matches!(counterexample, Counterexample::Tables { .. })
             || reads_differ
             || operations.iter().all(is_final_read);
+        let has_failed_source = operations.iter().any(|it| it.outcome == Outcome::Fail);
         let is_wrong_known = match counterexample {
+            // The node that answers need not be the one that reported a write as failed.
+            _ if has_failed_source => false,
             // A user's invariant may be broken by any node, and long before a correct read shows it.
             Counterexample::Contradiction { operations, .. } => {
                 operations.len() == 1 && CheckerEntry::named(&decisive(verdict).checker).is_some()
@@ -76,6 +80,11 @@ impl MarkedOperations {
             is_disagreement,
             is_wrong_known,
         }
+    }
+
+    /// Returns whether a headline should name the node that answered. Any node may have lost a write.
+    pub(super) fn blames_node(&self, headline: &str) -> bool {
+        self.is_wrong_known && !headline.starts_with(LOST_WRITE)
     }
 
     pub(super) fn look(&self, operation: &Operation) -> BarLook {

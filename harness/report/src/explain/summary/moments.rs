@@ -286,7 +286,9 @@ fn of_transitions(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
             }
             NodeStatus::Down => {
                 let is_back = |next: &&Transition| {
-                    next.node == transition.node && next.into == NodeStatus::Up
+                    next.node == transition.node
+                        && next.into == NodeStatus::Up
+                        && next.step != failure.wrong
                 };
                 let loses = matches!(
                     failure.story.steps[transition.step].kind(),

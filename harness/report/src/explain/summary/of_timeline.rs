@@ -38,7 +38,9 @@ impl FailureSummary {
                 plain(key)
             );
         }
-        let blamed = timeline.answering_node().filter(|_| marked.is_wrong_known);
+        let blamed = timeline
+            .answering_node()
+            .filter(|_| marked.blames_node(&self.headline.what));
         if let Some(node) = blamed.map(|node| timeline.name(node)) {
             self.headline.what += &if timeline.is_exact {
                 format!("; {node} gave the wrong answer")
