@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use clap::Command;
 use include_dir::{Dir, DirEntry};
 use tribunal_engine::util::spelling;
+use tribunal_report::progress::note;
 use tribunal_report::terminal;
 
 use crate::cli::plan::help::{Help, WithHelp, for_man_pages};
@@ -56,13 +57,24 @@ struct Document {
     text: &'static str,
 }
 
+impl Document {
+    fn last_part(&self) -> &'static str {
+        self.name.rsplit('/').next().unwrap_or(self.name)
+    }
+
+    fn is_called(&self, name: &str) -> bool {
+        self.name == name || self.last_part() == name
+    }
+}
+
 pub(crate) fn run(args: &Args, program: Command) -> anyhow::Result<Exit> {
     let mut documents = PAGES.get().map_or_else(Vec::new, |it| documents_in(it));
     documents.push(SECCOMP);
 
     // A folder that exists, such as `./installation`, still gets man pages.
     let is_page = |name: &&str| {
-        name.contains(".md") || !Path::new(name).is_dir() && find(&documents, name).is_ok()
+        let is_known = documents.iter().any(|it| it.is_called(name));
+        name.contains(".md") || !Path::new(name).is_dir() && is_known
     };
     let page = args
         .directory
@@ -80,7 +92,12 @@ pub(crate) fn run(args: &Args, program: Command) -> anyhow::Result<Exit> {
 fn write_man_pages(folder: &Path, program: Command) -> Result<(), Failure> {
     std::fs::create_dir_all(folder)
         .and_then(|()| clap_mangen::generate_to(for_man_pages(program), folder))
-        .map_err(Failure::cannot("write to", folder))
+        .map_err(Failure::cannot("write to", folder))?;
+    note(&format!(
+        "wrote man pages to the folder {}; `tribunal manual` lists the pages that it can print",
+        folder.display()
+    ));
+    Ok(())
 }
 
 /// Lists the Markdown and JSON files in a folder and below it.
@@ -116,12 +133,10 @@ fn find(documents: &[Document], given: &str) -> Result<Document, Failure> {
     let name = path.trim_start_matches("../").trim_start_matches("docs/");
     let name = name.trim_end_matches(".md");
 
-    let last_part = |it: &Document| it.name.rsplit('/').next().unwrap_or(it.name);
-    let fits = |it: &&Document| it.name == name || last_part(it) == name;
-    match Vec::from_iter(documents.iter().filter(fits))[..] {
+    match Vec::from_iter(documents.iter().filter(|it| it.is_called(name)))[..] {
         [only] => Ok(*only),
         [] => {
-            let names = documents.iter().map(last_part);
+            let names = documents.iter().map(Document::last_part);
             let name = name.rsplit('/').next().unwrap_or(name);
             Err(Failure::usage(spelling::unknown("page ", name, names)))
         }

@@ -35,7 +35,8 @@ fn the_manual_lists_its_pages_and_writes_man_pages() {
          64 manual man --print installation => cannot be used with
          0 manual docs/guides/consensus.md => # Test your Raft
          64 manual docs/guides/consensos.md => did you mean `consensus`?
-         0 manual man",
+         64 manual faults => several pages
+         0 manual man => wrote man pages",
     );
     assert!(place.read("man/tribunal.1").contains("tribunal"));
 }
