@@ -24,6 +24,9 @@ pub(crate) const CHECK_FILE: &str = "check.json";
 pub(crate) const WORLD_FILE: &str = "world.json";
 pub(crate) const TRACE_FILE: &str = "trace.jsonl";
 
+/// The length of a failure's ID.
+const ID_DIGITS: usize = 6;
+
 /// The end of the name of a shrunk run's folder.
 const SHRUNK: &str = "-smaller";
 
@@ -94,10 +97,22 @@ pub(crate) fn run_or_failure(argument: Option<&Path>, out: &Path) -> PathBuf {
     runs.sort_by(|one, other| other.cmp(one));
     let failure_of =
         |run: PathBuf| Some(run.join("failures").join(argument)).filter(|it| it.is_dir());
-    let found = runs
-        .into_iter()
-        .find_map(failure_of)
-        .or_else(|| failure_of(latest()));
+    let failures = Vec::from_iter(runs.into_iter().chain([latest()]).filter_map(failure_of));
+    // The replay of a failure may have less than the run that found it.
+    let has_entry = |folder: &&PathBuf| folder.join(REGRESSION_FILE).is_file();
+    let found = failures
+        .iter()
+        .find(has_entry)
+        .or(failures.first())
+        .cloned();
+
+    let text = argument.to_string_lossy();
+    if found.is_none() && text.len() == ID_DIGITS && text.bytes().all(|it| it.is_ascii_hexdigit()) {
+        note(&format!(
+            "note: no run in {} has a failure with the ID {text}",
+            out.display()
+        ));
+    }
     found.unwrap_or_else(|| argument.to_owned())
 }
 
