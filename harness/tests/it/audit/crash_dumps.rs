@@ -103,6 +103,7 @@ fn repaired_damage_is_found_shrunk_and_replayed() {
 
 #[needs(shell, ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn only_committed_entries_are_compared() {
     let applied = "apply 1 a, apply 2 b, apply 3 c";
     let learned = "learn 1 a, learn 2 b, learn 3 c";
@@ -153,6 +154,7 @@ fn only_committed_entries_are_compared() {
 
 #[needs(shell, ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn a_skipped_dump_is_reported_and_is_no_failure() {
     let place = logs("raft", HEALTHY, DIVERGED);
     let killed = subject("raft", &["kill"]);

@@ -51,6 +51,7 @@ fn the_worst_answer_of_all_checkers_counts() {
 
 #[needs(python3)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn clients_do_what_the_users_program_says() {
     let place = Place::new();
     let good = place

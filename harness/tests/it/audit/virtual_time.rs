@@ -308,6 +308,7 @@ fn what_worlds_cannot_run_goes_on_in_real_time() {
 
 #[needs(ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn an_audit_stays_in_virtual_time_after_a_run_that_stalls() {
     let place = Place::new();
     let stalling = r#"command = ["sh", "-c", "while test {seed} = 0; do n=$((n+1)); done; exec \"$@\"", "sh", "#;

@@ -73,6 +73,7 @@ emit("truncate") if os.environ["SEED"] == "8" else emit("append", term=2, value=
 
 #[needs(python3, ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn a_changed_program_is_not_nondeterministic() {
     let place = store_with("sys.exit('no index')");
     place.write("tribunal.toml", "profile.default.nearby-runs = 2");
@@ -105,6 +106,7 @@ fn a_changed_program_is_not_nondeterministic() {
 
 #[needs(python3, ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn a_fix_does_not_pass_if_a_node_answers_no_request() {
     let place = store("node.environment.NODE = '{node}'");
     let audit = format!("{AUDIT} --nodes 2 --nearby-runs 3");

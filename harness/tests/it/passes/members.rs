@@ -38,6 +38,7 @@ fn without_membership() -> String {
 
 #[needs(cc, ptrace)]
 #[test]
+#[ignore = "slow; ci/nightly.sh runs it"]
 fn only_real_changes_count() {
     audits(
         &cluster(),
