@@ -38,7 +38,7 @@ const HELP: Help = Help {
 #[derive(Debug, clap::Args)]
 #[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// A run folder, or one of its failures/* or nodes/* [default: the latest run]
+    /// A run folder, one of its nodes/*, or a failure's folder or ID [default: the latest run]
     run: Option<PathBuf>,
 
     /// Only the events of these nodes, and faults
