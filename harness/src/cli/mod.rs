@@ -41,7 +41,7 @@ pub(crate) use plan::profile::Resolved;
 pub(crate) use plan::seeds::{SeedArgs, seed};
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
 use plan::values::{OnOff, named};
-use plan::{aliases, help, profile};
+use plan::{aliases, help, profile, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
@@ -265,7 +265,7 @@ fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(C
         Err(ref error) if is_incomplete(error) => definition()
             .ignore_errors(true)
             .try_get_matches_from(&arguments)?,
-        Err(error) => return Err(aliases::with_visible_tip(error, &parser, &arguments).into()),
+        Err(error) => return Err(tips::correct(error, &parser, &arguments).into()),
     };
     let (config, name) = (
         partial.get_one::<PathBuf>("config"),

@@ -9,9 +9,6 @@
 //!
 //! That one declaration keeps `--nemesis`, `TRIBUNAL_NEMESIS` and the key `nemesis` in `tribunal.toml` working.
 
-use std::ffi::OsString;
-
-use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, Command};
 
 /// Returns the long names of a flag. The current name comes last.
@@ -35,31 +32,6 @@ pub(crate) fn with_current_names(command: &Command, line: &str) -> String {
         .split(' ')
         .map(|word| current(word).unwrap_or_else(|| word.to_owned()));
     words.collect::<Vec<_>>().join(" ")
-}
-
-/// Removes the similar flag that an error suggests, if the help does not have that name.
-pub(crate) fn with_visible_tip(
-    mut error: clap::Error,
-    program: &Command,
-    arguments: &[OsString],
-) -> clap::Error {
-    let Some(ContextValue::String(tip)) = error.get(ContextKind::SuggestedArg) else {
-        return error;
-    };
-
-    let command = arguments.iter().fold(program, |command, word| {
-        command.find_subcommand(word).unwrap_or(command)
-    });
-    let mut visible = command
-        .get_arguments()
-        .chain(program.get_arguments())
-        .filter(|it| !it.is_hide_set());
-    if !visible.any(|it| it.get_long() == tip.strip_prefix("--")) {
-        error.remove(ContextKind::SuggestedArg);
-        // It has the suggested flag too.
-        error.remove(ContextKind::Usage);
-    }
-    error
 }
 
 /// Makes each flag read the environment variable of an old name, if that is set. An empty variable counts as unset.

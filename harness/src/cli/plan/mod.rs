@@ -10,4 +10,5 @@ pub(crate) mod pinned;
 pub(crate) mod profile;
 pub(crate) mod seeds;
 pub(crate) mod simulation;
+pub(crate) mod tips;
 pub(crate) mod values;

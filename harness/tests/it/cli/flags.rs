@@ -57,6 +57,17 @@ fn expect_junit_and_out_dir_work_everywhere() {
 }
 
 #[test]
+fn a_value_without_its_flag_gets_a_tip() {
+    Place::new().run_all(
+        "64 simulate raft kv => did you mean '--workload kv'?
+         64 audit etcd partition,kill => did you mean '--faults partition,kill'?",
+    );
+
+    let without_that_flag = Place::new().run("logs a kv").with(64);
+    assert!(!without_that_flag.err.contains("--workload"));
+}
+
+#[test]
 fn an_old_name_works_as_flag_variable_and_key() {
     let place = Place::with(
         "tribunal.toml",
