@@ -45,7 +45,7 @@ impl Members {
         Node { id, from_zero }
     }
 
-    pub(super) fn names(self) -> NodeNames {
+    pub fn names(self) -> NodeNames {
         if self.from_zero {
             NodeNames::FromZero
         } else {

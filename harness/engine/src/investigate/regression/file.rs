@@ -32,7 +32,7 @@ use serde_json::json;
 use tribunal_histories::History;
 
 use super::{Injected, Needs, Regression};
-use crate::plan::nemesis::{DiskLoss, Fault};
+use crate::plan::nemesis::{DiskLoss, Fault, NodeNames};
 use crate::plan::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
 
@@ -251,7 +251,7 @@ fn version_of(entry: &Regression) -> u32 {
 }
 
 /// Returns a file with one entry. The history of its run has the names of the calls that trigger its faults.
-pub fn render(entry: &Regression, history: &History) -> String {
+pub fn render(entry: &Regression, history: &History, names: NodeNames) -> String {
     let version = version_of(entry);
     let mut text = format!("{VERSION_PREFIX}{version}\n{} {}\n", entry.seed, entry.test);
     let fields = [
@@ -278,7 +278,11 @@ pub fn render(entry: &Regression, history: &History) -> String {
         text += "  must-reach\n";
     }
 
-    for (at_us, event) in entry.script.iter().flat_map(|it| events(it, history)) {
+    for (at_us, event) in entry
+        .script
+        .iter()
+        .flat_map(|it| events(it, history, names))
+    {
         text += &format!(
             "  at {}.{:06} {}\n",
             at_us / 1_000_000,
@@ -293,7 +297,7 @@ fn one_line(text: &str) -> String {
     text.replace(['\n', '\r'], " ")
 }
 
-fn events(script: &Script, history: &History) -> Vec<(u64, String)> {
+fn events(script: &Script, history: &History, names: NodeNames) -> Vec<(u64, String)> {
     let held: Vec<_> = history
         .records()
         .filter(|it| &*it.function == "hold")
@@ -314,7 +318,8 @@ fn events(script: &Script, history: &History) -> Vec<(u64, String)> {
         events.push((hold.at_us, format!("trigger {}  # {name}", json!(hold))));
     }
     for (at_us, fault) in &script.faults {
-        events.push((*at_us, format!("fault {}  # {fault}", json!(fault))));
+        let comment = fault.describe(names);
+        events.push((*at_us, format!("fault {}  # {comment}", json!(fault))));
     }
     for it in &script.operations {
         let kind = if it.is_last { "final" } else { "call" };

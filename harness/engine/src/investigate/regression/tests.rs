@@ -6,6 +6,7 @@ use tribunal_histories::{EventRecord, History, Kind, Process, Value};
 use super::*;
 use crate::judge::evidence::Evidence;
 use crate::judge::{Outcomes, history_of};
+use crate::plan::nemesis::NodeNames;
 use crate::plan::script::Layout;
 use crate::plan::workload::Entry;
 use crate::run::coverage::Demands;
@@ -30,7 +31,7 @@ fn entry(text: &str) -> Regression {
 
 #[test]
 fn an_entry_survives_writing_and_editors() {
-    let text = file::render(&entry(ENTRY), &History::default());
+    let text = file::render(&entry(ENTRY), &History::default(), NodeNames::FromOne);
     assert_eq!(entry(&text), entry(ENTRY));
     assert_eq!(
         entry(&format!("\u{feff}{}", text.replace('\n', " \r\n"))),
@@ -41,13 +42,20 @@ fn an_entry_survives_writing_and_editors() {
 }
 
 #[test]
+fn comments_name_nodes_as_the_subject_does() {
+    let text = |names| file::render(&entry(ENTRY), &History::default(), names);
+    assert!(text(NodeNames::FromOne).contains("# pause n2\n"));
+    assert!(text(NodeNames::FromZero).contains("# pause n1\n"));
+}
+
+#[test]
 fn only_new_entries_with_a_partition_or_a_power_failure_have_tcp_timers() {
     let stored_again = |text: &str| {
         let mut entry = entry(text);
         let had_timers =
             std::mem::replace(&mut entry.script.as_mut().unwrap().has_tcp_timers, true);
         assert!(!had_timers);
-        file::render(&entry, &History::default())
+        file::render(&entry, &History::default(), NodeNames::FromOne)
     };
 
     let text = stored_again(ENTRY);

@@ -26,7 +26,9 @@ use super::{
 use crate::cli::parallel::audit_jobs;
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::seconds;
-use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupted};
+use crate::cli::{
+    AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, interrupted,
+};
 
 const HELP: Help = Help {
     examples: &[
@@ -218,7 +220,9 @@ impl Args {
         self.seeds.range(self.default_seeds(&clock))?;
         self.plans(&clock, Path::new(""))?;
         let name = format!("maelstrom-{}", self.workload.join("-"));
-        let mut session = SweepCommand::begin(&self.answer, name, &self.program_name(), resolved)?;
+        let mut regressions = Regressions::read(&self.answer, Path::new(""), &self.program_name())?;
+        regressions.node_names = self.members().names();
+        let mut session = SweepCommand::begin_in(None, &self.answer, name, regressions, resolved)?;
         let directory = session.directory().join(NODES);
         let mut plans = self.plans(&clock, &directory)?;
         let advise = |text: &str| {

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use clap::Args as _;
 use tribunal_engine::investigate::regression::{Regression, file};
+use tribunal_engine::plan::nemesis::NodeNames;
 use tribunal_engine::util::command::quoted;
 use tribunal_histories::{History, fingerprint};
 use tribunal_report::directory::kept;
@@ -85,7 +86,7 @@ impl KeptSearch {
         entry.symptom.property.clone_from(&failure.property);
 
         let keepable = Keepable {
-            entry: file::render(&entry, &History::default()),
+            entry: file::render(&entry, &History::default(), NodeNames::default()),
             destination: file::NAME.to_owned(),
         };
         kept(keepable.write(folder));

@@ -8,6 +8,7 @@ use tribunal_engine::driver::{Kept, KeptRun};
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::investigate::regression::{Regression, file};
+use tribunal_engine::plan::nemesis::NodeNames;
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::quoted;
@@ -31,6 +32,8 @@ pub(crate) struct Regressions {
     pub(crate) kept: Kept,
     /// The entries of other tests.
     others: Vec<Regression>,
+    /// How the comments of new entries name the nodes.
+    pub(crate) node_names: NodeNames,
 }
 
 impl Regressions {
@@ -84,7 +87,12 @@ impl Regressions {
             nearby_runs: flags.nearby_runs.map(usize::from),
             refines: flags.replaying && answer.shrink != Effort::Off,
         };
-        Ok(Self { path, kept, others })
+        Ok(Self {
+            path,
+            kept,
+            others,
+            node_names: NodeNames::default(),
+        })
     }
 
     /// Returns whether that file has an accepted failure of any test.
@@ -147,7 +155,7 @@ impl Regressions {
 
         kept(self.keepable(run.entry, &History::default()).write(&folder));
         if let Some(refined) = &run.refined {
-            let text = file::render(refined, &History::default());
+            let text = file::render(refined, &History::default(), self.node_names);
             kept(write_text(&folder.join(REFINED_FILE), &text));
         }
         folder
@@ -156,7 +164,7 @@ impl Regressions {
     fn keepable(&self, entry: &Regression, history: &History) -> Keepable {
         let here = std::env::current_dir().unwrap_or_default();
         Keepable {
-            entry: file::render(entry, history),
+            entry: file::render(entry, history, self.node_names),
             destination: self
                 .path
                 .strip_prefix(here)
