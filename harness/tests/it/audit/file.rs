@@ -372,6 +372,13 @@ fn a_missing_subject_is_explained() {
         &["did you mean `etcd`?"],
     );
 
+    place.write("store.toml", "");
+    place.run_all(
+        "64 audit store => did you mean `store.toml`?
+         74 audit stor.toml => did you mean `store.toml`?
+         74 audit store.yaml => did you mean `store.toml`?",
+    );
+
     let redis = place
         .command("audit redis")
         .env("PATH", "/nonexistent")

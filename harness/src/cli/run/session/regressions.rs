@@ -24,7 +24,7 @@ use crate::cli::plan::answer::AnswerArgs;
 use crate::cli::plan::command_line::CommandLine;
 
 /// The extensions of subject files and Compose files.
-const SUBJECT_EXTENSIONS: [&str; 3] = ["toml", "yaml", "yml"];
+pub(crate) const SUBJECT_EXTENSIONS: [&str; 3] = ["toml", "yaml", "yml"];
 
 /// The entries of one test in a regression file.
 pub(crate) struct Regressions {

@@ -24,6 +24,7 @@ use super::{Args, database};
 use crate::cli::Failure;
 use crate::cli::run::audit::clock::Clock;
 use crate::cli::run::audit::level;
+use crate::cli::run::session::SUBJECT_EXTENSIONS;
 
 /// The default number of clients of a small cluster in virtual time. Races inside a server need more than two.
 const CLIENTS_MIN: usize = 6;
@@ -152,7 +153,13 @@ impl Args {
         let is_name = |name: &&str| built_in::is_named(name) || !name.contains(['.', '/']);
         let name = self.file.to_str().filter(|_| !self.file.is_file());
         let Some(name) = name.filter(is_name) else {
-            return Ok((self.file.clone(), None));
+            return match similar_file(&self.file) {
+                Some(meant) => Err(Failure::cannot("read", &self.file)(format!(
+                    "no such file; did you mean `{}`?",
+                    meant.display()
+                ))),
+                None => Ok((self.file.clone(), None)),
+            };
         };
 
         let folder = self.answer.report.out.join("subjects");
@@ -163,12 +170,14 @@ impl Args {
             ))
         })?;
         unpacked.ok_or_else(|| {
-            let names = built_in::names().into_iter();
-            Failure::usage(spelling::unknown(
-                "subject file or built-in server ",
-                name,
-                names,
-            ))
+            let what = "subject file or built-in server ";
+            Failure::usage(match similar_file(&self.file) {
+                Some(meant) => format!(
+                    "unknown {what}`{name}`; did you mean `{}`?",
+                    meant.display()
+                ),
+                None => spelling::unknown(what, name, built_in::names().into_iter()),
+            })
         })
     }
 
@@ -591,4 +600,29 @@ impl Args {
             },
         )
     }
+}
+
+/// Returns the subject file that was probably meant, if `path` does not exist: `store.toml` for `store` or `stor.toml`.
+fn similar_file(path: &Path) -> Option<PathBuf> {
+    if path.exists() {
+        return None;
+    }
+
+    let entries = Path::new(".").join(path.parent()?).read_dir().ok()?;
+    let files: BTreeSet<_> = entries
+        .flatten()
+        .map(|entry| path.with_file_name(entry.file_name()))
+        .filter(|file| {
+            SUBJECT_EXTENSIONS
+                .iter()
+                .any(|it| file.extension() == Some(it.as_ref()))
+        })
+        .collect();
+
+    let stems = files.iter().filter_map(|file| file.file_stem()?.to_str());
+    let meant = spelling::near(path.file_stem()?.to_str()?, stems)?;
+    files
+        .iter()
+        .find(|file| file.file_stem() == Some(meant.as_ref()))
+        .cloned()
 }
