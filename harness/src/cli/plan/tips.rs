@@ -32,7 +32,11 @@ pub(crate) fn correct(
         && let Some(ContextValue::String(value)) = error.get(ContextKind::InvalidArg)
         && let Some(flag) = flag_for(value).filter(|it| is_visible(it))
     {
-        let tip = format!("did you mean '{flag} {value}'?");
+        let tip = if flag != "--set" && arguments.iter().any(|it| it == flag) {
+            format!("separate the values of '{flag}' with commas")
+        } else {
+            format!("did you mean '{flag} {value}'?")
+        };
         error.insert(
             ContextKind::Suggested,
             ContextValue::StyledStrs(vec![tip.into()]),
@@ -41,10 +45,12 @@ pub(crate) fn correct(
     error
 }
 
-/// Returns the flag that takes this list of workloads or faults.
+/// Returns the flag that takes this parameter, or this list of workloads or faults.
 fn flag_for(list: &str) -> Option<&'static str> {
     let first = list.split(',').next()?;
-    if workload::REGISTRY.iter().any(|it| it.name == first) {
+    if first.contains('=') && !first.starts_with('-') {
+        Some("--set")
+    } else if workload::REGISTRY.iter().any(|it| it.name == first) {
         Some("--workload")
     } else if nemesis::all_families().any(|it| it.name == first) {
         Some("--faults")

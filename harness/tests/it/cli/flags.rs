@@ -60,6 +60,8 @@ fn expect_junit_and_out_dir_work_everywhere() {
 fn a_value_without_its_flag_gets_a_tip() {
     Place::new().run_all(
         "64 simulate raft kv => did you mean '--workload kv'?
+         64 audit etcd --faults partition kill => separate the values of '--faults' with commas
+         64 audit etcd log=debug => did you mean '--set log=debug'?
          64 audit etcd partition,kill => did you mean '--faults partition,kill'?",
     );
 
