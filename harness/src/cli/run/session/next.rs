@@ -44,7 +44,7 @@ pub(super) fn with_longer_runs(
         .and_then(|it| it.parse::<f64>().ok());
     let is_too_short = conclusion.decision.doubts.iter().any(|doubt| {
         matches!(doubt, Doubt::Unmet(unmet)
-            if matches!(unmet.obligation(), Obligation::Fault { .. } | Obligation::Progress { .. }))
+            if matches!(unmet.obligation(), Obligation::Fault { .. } | Obligation::Progress { .. } | Obligation::Node { .. }))
     });
 
     let is_undecided = |doubt: &Doubt| matches!(doubt, Doubt::Undecided { .. });
