@@ -142,7 +142,7 @@ pub(super) fn unreported(nodes: &str, source: EventSource, event: Option<&str>) 
     match source {
         EventSource::Output | EventSource::Log => {
             format!(
-                "{nodes} printed no {event}, unlike other nodes: every replica should report it"
+                "{nodes} printed no {event}, unlike other nodes: unless it is a witness, it is stuck or its events are incomplete"
             )
         }
         EventSource::AfterRestart => {
