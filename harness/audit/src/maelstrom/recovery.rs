@@ -139,6 +139,18 @@ impl ExamPlan {
     }
 }
 
+impl Cluster {
+    /// Returns how far each replica has got, by its protocol events.
+    pub(super) fn replicas(&mut self) -> Vec<ReplicaPosition> {
+        let (now_us, world) = (self.now_us(), &mut self.world);
+        // A stepped run reads the events after each step.
+        if !world.setup.is_stepped() {
+            world.events.poll(now_us);
+        }
+        world.events.replicas()
+    }
+}
+
 /// A cluster with one new client at each node.
 struct Exam<'a> {
     cluster: &'a mut Cluster,
@@ -260,6 +272,8 @@ impl<'a> Exam<'a> {
         let (world, mut result) = (&self.cluster.world, ExamResult::default());
         let doubt = if world.setup.time == Time::Real {
             Some("in real time, it may only be slow; rerun with `--virtual-time`")
+        } else if !self.record.baseline.is_fresh && self.record.first_fault_us.is_none() {
+            Some("only an audit with faults has a fresh copy to compare it with")
         } else if !self.record.baseline.is_fresh {
             Some("there was no fresh copy to compare it with")
         } else {
@@ -360,12 +374,7 @@ impl Recoverable for Exam<'_> {
     }
 
     fn replicas(&mut self) -> Vec<ReplicaPosition> {
-        let (now_us, world) = (self.cluster.now_us(), &mut self.cluster.world);
-        // A stepped run reads the events after each step.
-        if !world.setup.is_stepped() {
-            world.events.poll(now_us);
-        }
-        world.events.replicas()
+        self.cluster.replicas()
     }
 
     fn inject(&mut self, _: &Fault) {

@@ -7,6 +7,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::plan::generator::{Call, once, phases};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::Workload;
+use tribunal_engine::recovery::replicas::is_any_behind;
 use tribunal_engine::run::system::drive::{Driven, End, Options, drive};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::Value;
@@ -119,7 +120,8 @@ fn run_workload(plan: &Plan, mut cluster: Cluster, stop: &dyn Fn() -> bool) -> (
     }
 
     let faults = cluster.world.run_log.injected();
-    if driven.end == End::Complete && faults.iter().any(|it| !it.1.is_end()) {
+    let had_faults = faults.iter().any(|it| !it.1.is_end());
+    if driven.end == End::Complete && (had_faults || is_any_behind(&cluster.replicas())) {
         match plan.world.time {
             Time::Stepped => cluster.world = examine_steps(plan, cluster.world, stop),
             // The exam could prove nothing more, and might use up the checker's time.

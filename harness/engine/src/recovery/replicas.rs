@@ -69,6 +69,15 @@ pub fn examine(system: &mut dyn Recoverable, sets: &[NodeSet], upgraded: NodeSet
     });
 }
 
+/// Returns whether a replica is further behind than a healthy one would be.
+pub fn is_any_behind(positions: &[ReplicaPosition]) -> bool {
+    positions.iter().any(|replica| {
+        let peers = positions.iter().filter(|it| log_of(it) == log_of(replica));
+        let newest = peers.map(|it| it.entry).max().unwrap_or_default();
+        lag(replica, newest) > LAG_MAX
+    })
+}
+
 /// Puts the replicas that have reported nothing at the beginning of their peers' log.
 fn add_silent(positions: &mut Vec<ReplicaPosition>, replicas: NodeSet) {
     if let Some(peer) = positions
@@ -129,7 +138,7 @@ impl Replicas {
                 replicas.into_iter().partition(|it| it.entry < log.target);
             let behind = behind
                 .into_iter()
-                .filter(|it| is_first_round || lag(it, log) > 1);
+                .filter(|it| is_first_round || lag(it, log.newest) > 1);
             pending.extend(behind.map(|it| self.work(it, log, current.len() > 1)));
         }
         pending
@@ -139,7 +148,7 @@ impl Replicas {
     fn work(&self, replica: &ReplicaPosition, log: &Log, has_current_follower: bool) -> Work {
         let followers_report = has_current_follower || self.followers_report;
         let is_growing = log.advances >= ADVANCES_MIN;
-        let blame = if is_growing || lag(replica, log) > LAG_MAX {
+        let blame = if is_growing || lag(replica, log.newest) > LAG_MAX {
             Blame::certain_if(
                 is_growing && followers_report && !self.upgraded.contains(replica.node),
             )
@@ -175,9 +184,9 @@ impl Replicas {
     }
 }
 
-fn lag(replica: &ReplicaPosition, log: &Log) -> u64 {
-    if replica.entry.0 == log.newest.0 {
-        log.newest.1 - replica.entry.1
+fn lag(replica: &ReplicaPosition, newest: (u64, u64)) -> u64 {
+    if replica.entry.0 == newest.0 {
+        newest.1 - replica.entry.1
     } else {
         u64::MAX
     }
