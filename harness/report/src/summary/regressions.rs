@@ -88,9 +88,16 @@ fn state(standing: &Standing) -> String {
             runs,
             undecided,
             left_out,
+            outage_us,
             why,
         } => {
             let mut text = format!("no longer fails in {}", nearby(runs));
+            if *outage_us > 0 {
+                text += &format!(
+                    " with outages of up to {:.1} s",
+                    outage_us.div_ceil(100_000) as f64 / 10.0
+                );
+            }
             if *undecided > 0 {
                 let why = why.as_ref().and_then(|it| it.lines().next());
                 let why = why.unwrap_or("no reason was recorded");

@@ -126,6 +126,11 @@ fn neither_refused_reads_nor_a_longer_timeout_pass_as_a_fix() {
 
     place.write("server.py", server.replace("timeout=0.3", "timeout=1.5"));
     place.run_all("1 replay tribunal-regressions.txt --nearby-runs 12 => stale read");
+
+    place.write("server.py", server.replace("timeout=0.3", "timeout=5"));
+    place.run_all(
+        "0 replay tribunal-regressions.txt --nearby-runs 1 => with outages of up to 0.7 s",
+    );
 }
 
 #[needs(python3, ptrace)]
@@ -140,5 +145,14 @@ fn a_follower_of_a_maelstrom_program_must_catch_up() {
 
     place.run_all(
         "1 audit maelstrom -w lin-kv --nodes 3 --time-limit 8 --faults partition,kill --runs 8 --shrink off -- python3 raft.py => has applied entry",
+    );
+
+    let handler = "    def on_append(self, sender: str, body: Body) -> None:\n";
+    let stopping = format!(
+        "{handler}        if self.name == 'n2' and len(self.log) > 20:\n            return\n"
+    );
+    place.write("raft.py", raft.replace(handler, &stopping));
+    place.run_all(
+        "2 audit maelstrom -w lin-kv --nodes 3 --time-limit 8 --faults none --seed 0 --shrink off -- python3 raft.py => only an audit with faults",
     );
 }

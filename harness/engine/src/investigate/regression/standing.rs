@@ -34,6 +34,9 @@ pub enum State {
         /// The number of runs that did not fit into its share of the budget.
         #[serde(default)]
         left_out: usize,
+        /// The longest outage in a valid run. A bug behind a longer timeout stays hidden.
+        #[serde(default)]
+        outage_us: u64,
         /// The reason why the last of the `undecided` runs has no verdict.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         why: Option<String>,

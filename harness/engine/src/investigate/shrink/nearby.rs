@@ -15,7 +15,7 @@ use tribunal_histories::{History, NodeId, Outcome};
 
 use self::variants::{variant, with_later_read};
 use super::cuts::renamings;
-use super::pace::Pace;
+use super::pace::{Pace, longest_outage_us};
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
 use crate::judge::Outcomes;
@@ -195,6 +195,10 @@ impl Search<'_> {
         }
 
         let happened = subject.script_of(seed, attempt);
+        if run.verdict.answer() == Answer::Valid {
+            let mut seen = self.seen();
+            seen.outage_us = seen.outage_us.max(longest_outage_us(&script));
+        }
         self.seen().count_operations(subject, &run);
         self.seen().add(number, &run, evidence, happened);
         if subject.has_real_programs()
@@ -354,6 +358,8 @@ struct Seen {
     is_exact_refused: bool,
     /// The numbers of the valid runs.
     valid: BTreeSet<usize>,
+    /// The longest outage in those runs.
+    outage_us: u64,
     /// True if the script has a read, so that only a successful one can show a fix.
     script_reads: bool,
     reads: Operations,
@@ -477,6 +483,7 @@ impl Seen {
                 runs: self.valid.len(),
                 undecided: count - self.valid.len(),
                 left_out,
+                outage_us: self.outage_us,
                 why: self.reasons.last().map(|(_, why)| why.clone()),
             },
         }

@@ -105,12 +105,17 @@ fn state((start_s, failover_s): (u64, u64), has_bug: bool, allowance: Allowance)
     search_near(&store, (7, &script), allowance, &fails, &|| false).state
 }
 
-fn passes(runs: usize, left_out: usize) -> State {
-    State::Passes {
-        runs,
-        undecided: 0,
-        left_out,
-        why: None,
+/// Returns the runs of a pass that were made, and those that were left out.
+fn runs_of_pass(state: State) -> (usize, usize) {
+    match state {
+        State::Passes {
+            runs,
+            left_out,
+            undecided: 0,
+            why: None,
+            ..
+        } => (runs, left_out),
+        other => panic!("not a pass: {other:?}"),
     }
 }
 
@@ -119,7 +124,11 @@ fn slower_timers_change_no_verdict() {
     let allowance = Allowance::of(8);
     for timers in [(1, 1), (9, 1), (1, 9), (25, 25)] {
         assert_eq!(state(timers, true, allowance), State::Fails, "{timers:?}");
-        assert_eq!(state(timers, false, allowance), passes(8, 0), "{timers:?}");
+        assert_eq!(
+            runs_of_pass(state(timers, false, allowance)),
+            (8, 0),
+            "{timers:?}"
+        );
     }
 }
 
@@ -137,7 +146,14 @@ fn an_outage_stays_within_the_limit_of_the_subject() {
         ..Allowance::of(8)
     };
 
-    assert_eq!(state((1, 9), true, allowance), passes(8, 0));
+    let pass = State::Passes {
+        runs: 8,
+        undecided: 0,
+        left_out: 0,
+        outage_us: 4 * SECOND_US,
+        why: None,
+    };
+    assert_eq!(state((1, 9), true, allowance), pass);
 }
 
 #[test]
@@ -150,7 +166,10 @@ fn a_small_share_shortens_a_pass_and_still_tries_each_leader() {
             ..Allowance::of(36)
         };
 
-        assert_eq!(state((1, 1), false, allowance), passes(runs, 36 - runs));
+        assert_eq!(
+            runs_of_pass(state((1, 1), false, allowance)),
+            (runs, 36 - runs)
+        );
         assert_eq!(state((9, 9), true, allowance), State::Fails);
     }
 }
