@@ -10,6 +10,9 @@ pub mod digest;
 pub mod event;
 mod exact;
 mod fields;
+#[cfg(feature = "files")]
+#[doc(hidden)]
+pub mod file;
 pub mod format;
 mod function_names;
 pub mod history;

@@ -54,6 +54,8 @@ pub use error::{LoadError, NotGuessed, ReadError, Truncation};
 pub use layout::{Column, DiscardedAnswer, GrowingAnswers, Hints, Mapping};
 pub use names::{Format, FormatInfo, UnknownFormat};
 #[doc(hidden)]
+#[doc(hidden)]
+pub use origin::EDN_COMMENT;
 pub use readings::{Alternatives, Control, Reading, Rereading};
 #[doc(hidden)]
 pub use rivals::Rivals;

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::Format;
 
 /// How the first line of a converted history in EDN begins.
-const COMMENT: &str = "; converted from ";
+pub const EDN_COMMENT: &str = "; converted from ";
 
 /// The field of a native history's header that names the origin.
 #[derive(Deserialize)]
@@ -39,7 +39,7 @@ impl Format {
                 .and_then(|header: OriginHeader<'_>| header.from),
             Self::Edn => str::from_utf8(line)
                 .ok()
-                .and_then(|line| line.strip_prefix(COMMENT)),
+                .and_then(|line| line.strip_prefix(EDN_COMMENT)),
             _ => None,
         };
         name.and_then(|name| name.trim().parse().ok())
@@ -49,7 +49,7 @@ impl Format {
 
 /// Writes the comment in a history in EDN that names its origin.
 pub(super) fn write_comment(out: &mut impl Write, origin: Format) -> io::Result<()> {
-    writeln!(out, "{COMMENT}{origin}")
+    writeln!(out, "{EDN_COMMENT}{origin}")
 }
 
 #[cfg(test)]

@@ -5,31 +5,32 @@ use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use tribunal_histories::file::{self, Mark};
+
 /// The numbers that are read at a time: 16 kB.
 pub(super) const BLOCK: u64 = 2_048;
 
 /// Every file of a search begins with this.
 pub(super) const SIGNATURE: &str = "tribunal-checkpoint";
 
+const MARK: Mark = Mark {
+    name: "part of a checkpoint",
+    forms: &[(SIGNATURE, "")],
+};
+
 /// Returns whether a search has written this file.
 pub(super) fn is_ours(path: &Path) -> bool {
-    let mut start = [0; SIGNATURE.len()];
-    path.is_file()
-        && File::open(path)
-            .and_then(|mut file| file.read_exact(&mut start))
-            .is_ok()
-        && start == SIGNATURE.as_bytes()
+    MARK.is_on(path)
 }
 
 /// Fails if a write to this path would destroy somebody else's data. A killed search may have left an empty file.
 pub(super) fn check_writable(path: &Path) -> io::Result<()> {
-    if fs::metadata(path).is_ok_and(|file| file.len() > 0) && !is_ours(path) {
+    MARK.check(path).map_err(|_| {
         let name = path.file_name().unwrap_or_default().display();
-        return Err(io::Error::other(format!(
+        io::Error::other(format!(
             "`{name}` is not part of a checkpoint; move it, or choose another folder"
-        )));
-    }
-    Ok(())
+        ))
+    })
 }
 
 /// Returns the position of a number in its file.
@@ -73,7 +74,7 @@ impl NumberFile {
 
     pub(super) fn create(path: &Path) -> io::Result<Self> {
         check_writable(path)?;
-        fs::write(path, SIGNATURE)?;
+        file::write(path, SIGNATURE)?;
         Self::with(path)
     }
 

@@ -13,6 +13,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
+use tribunal_histories::file::Draft;
 use tribunal_histories::fingerprint;
 
 use super::files::{BLOCK, Extent, NumberFile, SIGNATURE, check_writable, is_ours};
@@ -22,7 +23,6 @@ use crate::identity::BUILD;
 const FORMAT: (&str, &str) = (SIGNATURE, "1");
 
 pub(super) const MANIFEST: &str = "checkpoint";
-const DRAFT: &str = "checkpoint.new";
 const LINKS: &str = "links";
 const RUN: &str = "visited-";
 
@@ -159,7 +159,6 @@ impl Store {
     ) -> Result<(Self, Option<Vec<u64>>), String> {
         let check = |name| check_writable(&folder.join(name)).map_err(|error| error.to_string());
         check(MANIFEST)?;
-        check(DRAFT)?;
 
         let mut store = Self {
             lock: Some(lock_folder(folder)?),
@@ -268,16 +267,11 @@ pub(super) fn write_manifest(
     text += &format!("counters\t{}\nfiles\t{}\n", listed(counters), listed(files));
     text += &format!("checksum\t{}\n", fingerprint(&(counters, files)));
 
-    let draft = folder.join(DRAFT);
-    check_writable(&draft)?;
-    check_writable(&folder.join(MANIFEST))?;
-    let mut file = File::create(&draft)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_data()?;
-    fs::rename(&draft, folder.join(MANIFEST))?;
-    // Not every system can sync a folder.
-    let _ = File::open(folder).and_then(|folder| folder.sync_all());
-    Ok(())
+    let path = folder.join(MANIFEST);
+    check_writable(&path)?;
+    let mut draft = Draft::new(&path)?;
+    draft.write_all(text.as_bytes())?;
+    draft.finish_durably()
 }
 
 /// Returns the counters and the files of a checkpoint, if it belongs to this search.

@@ -167,8 +167,15 @@ fn a_resumed_search_ends_like_an_uninterrupted_one() {
 fn a_full_disk_leaves_a_usable_checkpoint() {
     let folder = Folder::named("full");
     run(up_to(50), &folder.options(true)).unwrap();
-    let draft = folder.0.join("checkpoint.new");
-    std::os::unix::fs::symlink("/dev/full", &draft).unwrap();
+    let is_free = |path: &PathBuf| !path.exists();
+    let later = Vec::from_iter(
+        (0..100)
+            .map(|it| folder.0.join(format!("visited-{it}")))
+            .filter(is_free),
+    );
+    for path in &later {
+        std::os::unix::fs::symlink("/dev/full", path).unwrap();
+    }
     let (found, _) = run(raft(None), &folder.options(true)).unwrap();
     assert!(
         matches!(&found.cut, Some(Cut::Stopped(why)) if why.contains("No space")),
@@ -176,7 +183,7 @@ fn a_full_disk_leaves_a_usable_checkpoint() {
         found.cut
     );
 
-    fs::remove_file(draft).unwrap();
+    later.iter().for_each(|it| fs::remove_file(it).unwrap());
     let (found, _) = run(raft(None), &folder.options(true)).unwrap();
     assert_eq!(summary(&found), summary(expected()));
 }
@@ -218,7 +225,7 @@ fn a_checkpoint_spares_the_files_of_others() {
         fs::create_dir(&folder.0).unwrap();
         fs::write(folder.0.join(name), "mine").unwrap();
 
-        let is_needed = name == "links" || name.starts_with("checkpoint");
+        let is_needed = name == "links" || name == "checkpoint";
         for states in [20, 50] {
             let searched = run(up_to(states), &folder.options(true));
             assert_eq!(fs::read(folder.0.join(name)).unwrap(), b"mine", "{name}");
@@ -231,7 +238,7 @@ fn a_checkpoint_spares_the_files_of_others() {
 fn a_search_that_died_before_its_first_checkpoint_starts_again() {
     let folder = Folder::named("died");
     run(up_to(20), &folder.options(true)).unwrap();
-    fs::rename(folder.0.join("checkpoint"), folder.0.join("checkpoint.new")).unwrap();
+    fs::remove_file(folder.0.join("checkpoint")).unwrap();
 
     let (found, details) = run(up_to(20), &folder.options(true)).unwrap();
     assert_eq!((found.cut, details.resumed_from), (Some(Cut::States), None));

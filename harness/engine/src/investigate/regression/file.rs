@@ -21,10 +21,9 @@
 //! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has
 //! the lowest version that its entries need.
 
-use std::fs::{self, File};
-use std::io::{self, Read, Seek, Write};
 use std::ops::Range;
 use std::path::Path;
+use std::{fs, io};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::de::DeserializeOwned;
@@ -351,21 +350,7 @@ fn events(script: &Script, history: &History, names: NodeNames) -> Vec<(u64, Str
 /// Returns whether the file has changed. Its other lines stay as they are.
 pub fn add(path: &Path, text: &str, reason: Option<&str>) -> Result<bool> {
     // Other tests may add their failures at the same time.
-    let mut file = File::options()
-        .read(true)
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(path)?;
-    file.lock()?;
-    let mut before = String::new();
-    file.read_to_string(&mut before)?;
-
-    let after = with_entry(&before, text, reason)?;
-    file.rewind()?;
-    file.write_all(after.as_bytes())?;
-    file.set_len(after.len() as u64)?;
-    Ok(after != before)
+    tribunal_histories::file::update(path, |before| with_entry(before, text, reason))
 }
 
 pub(super) fn with_entry(before: &str, text: &str, reason: Option<&str>) -> Result<String> {
@@ -392,7 +377,7 @@ pub(super) fn with_entry(before: &str, text: &str, reason: Option<&str>) -> Resu
             && kinds(old) == kinds(&new)
     };
     let has_details = source.len() > 1;
-    let old = parse(before)?;
+    let mut old = parse(before)?;
     let version = old
         .iter()
         .map(|it| version_of(&it.0))
@@ -404,6 +389,16 @@ pub(super) fn with_entry(before: &str, text: &str, reason: Option<&str>) -> Resu
     } else {
         lines(before)
     };
+    // A full disk may have left only the beginning of this entry at the end of the file.
+    let is_cut_off = |(_, place): &mut (Regression, Range<usize>)| {
+        let (kept, whole) = (&all[place.clone()], &lines(text)[source.clone()]);
+        place.len() > 1 && kept.len() < whole.len() && whole.starts_with(kept)
+    };
+    if let Some((_, place)) = old.pop_if(is_cut_off) {
+        let start = place.start - usize::from(all[..place.start].ends_with(&[""]));
+        all.drain(start..place.end);
+    }
+
     let place = old.into_iter().find(is_same).map(|it| it.1);
     let mut place = place.unwrap_or_else(|| {
         all.extend(has_details.then_some(""));
