@@ -6,5 +6,6 @@ pub mod log;
 pub mod machine;
 pub mod moment;
 pub mod quantity;
+pub mod secrets;
 pub mod spelling;
 pub mod text;

@@ -5,7 +5,8 @@ const LETTERS_MAX: usize = 400;
 
 /// Returns a single line in readable form.
 pub fn shown(line: &str) -> String {
-    let line = line.trim_end();
+    // Once the line is cut short, a secret at its end can no longer be found.
+    let line = super::secrets::hide(line.trim_end());
     let visible = |letter: char| {
         if letter.is_control() {
             letter.escape_default().to_string()

@@ -90,7 +90,7 @@ fn phantoms(options: &Options) -> Box<dyn Generator> {
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 pub struct TransactionShape {
     /// Maximum number of steps in a transaction
-    #[cfg_attr(feature = "clap", arg(long, value_name = "N", default_value_t = Self::USUAL.max_txn_length, value_parser = clap::value_parser!(u32).range(1..)))]
+    #[cfg_attr(feature = "clap", arg(long, value_name = "N", default_value_t = Self::USUAL.max_txn_length, value_parser = clap::value_parser!(u32).range(1..=1_000)))]
     pub max_txn_length: u32,
 
     /// Retire a key of a transactional workload after N writes

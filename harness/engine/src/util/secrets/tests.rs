@@ -1,0 +1,168 @@
+use super::*;
+
+fn with_variables(variables: &[(&str, &str)]) -> Secrets {
+    let variables = variables
+        .iter()
+        .map(|it| (it.0.to_owned(), it.1.to_owned()));
+    Secrets::with_environment(variables.collect())
+}
+
+#[test]
+fn names_are_judged_by_their_words() {
+    let secret = "password PGPASSWORD db_pass MYSQL_PWD apiKey API_KEY --api-key apikey key AWS_SECRET_ACCESS_KEY \
+                  secret_key_base authToken client-secret Authorization requirepass Password2";
+    let ordinary =
+        "keys key_count max_tokens token_ttl password_file monkey bypass author keyspace upstream";
+
+    for name in secret.split_whitespace() {
+        assert!(is_secret_name(name), "{name}");
+    }
+    for name in ordinary.split_whitespace() {
+        assert!(!is_secret_name(name), "{name}");
+    }
+}
+
+#[test]
+fn a_concealed_value_is_revealed_unchanged() {
+    for (name, value, stored) in [
+        ("password", "a b'\"$c", "$P"),
+        (
+            "up",
+            "postgres://app:x@db/shop",
+            "postgres://app:$UP@db/shop",
+        ),
+        ("up", "redis://:a@/?#b@db:1/0", "redis://:$UP@db:1/0"),
+        ("up", "a://u:x@h1,a://u:y@h2", "a://u:$UP@h1,a://u:$UP_2@h2"),
+        (
+            "up",
+            "https://h/a?api_key=abcd&b=1",
+            "https://h/a?api_key=$UP&b=1",
+        ),
+        (
+            "up",
+            "host=db password=abcd user=u",
+            "host=db password=$UP user=u",
+        ),
+        (
+            "up",
+            "Server=db;Pwd=abcd;User=u",
+            "Server=db;Pwd=$UP;User=u",
+        ),
+        ("up", "u:abcd@tcp(db:1)/shop", "u:$UP@tcp(db:1)/shop"),
+        ("up", "-v --token abcd -q", "-v --token $UP -q"),
+        (
+            "up",
+            "Authorization: Bearer abcd",
+            "Authorization: Bearer $UP",
+        ),
+        (
+            "up",
+            r#"{"secret": "a\"b", "n": 1}"#,
+            r#"{"secret": "$UP", "n": 1}"#,
+        ),
+    ] {
+        let mut secrets = Secrets::default();
+        let concealed = secrets.conceal(name, value);
+
+        let stored = stored
+            .replace("$P", "$PASSWORD")
+            .replace('$', "$TRIBUNAL_SECRET_");
+        assert_eq!(concealed, stored);
+        assert_eq!(secrets.conceal(name, &concealed), concealed);
+        assert_eq!(secrets.reveal(&concealed).unwrap(), value);
+    }
+}
+
+#[test]
+fn ordinary_values_stay_readable() {
+    for (name, value) in [
+        ("keys", "3000"),
+        ("key", "3"),
+        ("token", "off"),
+        ("password", ""),
+        ("up", "http://db:8080/to?mail=a@b"),
+        ("up", "postgres://app@db:5432/shop"),
+        ("up", "http://[::1]:80/a@b"),
+        ("script", "token = next(ids); print($key)"),
+    ] {
+        assert_eq!(Secrets::default().conceal(name, value), value);
+    }
+}
+
+#[test]
+fn a_later_process_takes_the_value_from_its_environment() {
+    let stored = "a://u:$TRIBUNAL_SECRET_DB_URL@h";
+    for variable in [
+        ("TRIBUNAL_SECRET_DB_URL", "abcd"),
+        ("DB_URL", "a://u:abcd@other"),
+    ] {
+        let revealed = with_variables(&[variable]).reveal(stored);
+        assert_eq!(revealed.unwrap(), "a://u:abcd@h");
+    }
+
+    let missing = with_variables(&[]).reveal(stored).unwrap_err();
+    assert!(
+        missing
+            .to_string()
+            .contains("$TRIBUNAL_SECRET_DB_URL is missing")
+    );
+}
+
+#[test]
+fn reports_lose_the_secrets_that_were_seen() {
+    let secrets = with_variables(&[
+        ("API_TOKEN", "s3<r\"et"),
+        ("POSTGRES_PASSWORD", "postgres"),
+        ("PIN_SECRET", "1234567"),
+    ]);
+    let text =
+        r#"s3<r"et, "s3<r\"et", s3&lt;r&quot;et, postgres://u:p@h, 1234567, ["http://h:1","a@b"]"#;
+    assert_eq!(
+        secrets.hide(text),
+        r#"***, "***", ***, postgres://u:***@h, 1234567, ["http://h:1","a@b"]"#
+    );
+}
+
+#[test]
+fn a_quoted_file_loses_its_secrets() {
+    let file = r#"
+parameters.password = "ab"
+environment.API_KEY = 'a b'
+command = ["server", "--token", "abcd", "--keys", "3", "--secret={password}", "TOKEN=abcd"]
+headers = { Authorization = "Bearer abcd" }
+url = "postgres://app:{password}@{host}:{port}/shop"
+request = ["GET {key}"]
+key = "order (\d+)"
+files.conf = """
+requirepass abcd
+"""
+private_key = """
+abcd
+"""
+  DB_PASSWORD: a b
+"#;
+    insta::assert_snapshot!(hide_in_source(file), @r#"
+    parameters.password = "***"
+    environment.API_KEY = '***'
+    command = ["server", "--token", "***", "--keys", "3", "--secret={password}", "TOKEN=***"]
+    headers = { Authorization = "Bearer ***" }
+    url = "postgres://app:{password}@{host}:{port}/shop"
+    request = ["GET {key}"]
+    key = "order (\d+)"
+    files.conf = """
+    requirepass ***
+    """
+    private_key = """***"""
+      DB_PASSWORD: ***
+    "#);
+}
+
+proptest::proptest! {
+    #[test]
+    fn concealing_loses_nothing(value in "(://|[:@/?&=\"' \\\\,é{}-]|token|--key|@tcp\\(|ab){0,16}") {
+        let mut secrets = Secrets::default();
+        let concealed = secrets.conceal("up", &value);
+        proptest::prop_assert_eq!(secrets.reveal(&concealed).unwrap(), value.clone());
+        proptest::prop_assert!(!hide_in_source(&value).contains('$'));
+    }
+}
