@@ -53,6 +53,7 @@ mod memory;
 #[cfg(has_worlds)]
 mod supervisor;
 
+mod blocked;
 mod choices;
 mod confine;
 #[expect(missing_docs, reason = "fields are described with their types")]
@@ -78,6 +79,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+pub use blocked::{BLOCKED, Blocked};
 pub use confine::confine;
 pub use folder::FOLDER;
 pub use length::file_length;

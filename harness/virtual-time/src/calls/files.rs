@@ -153,6 +153,9 @@ pub(super) fn openat(
         let pipe = supervisor.kernel.pipe_of(Some((file.dev(), file.ino())));
         return supervisor.open_fifo(call, pipe, flags, true);
     }
+    if flags & libc::O_ACCMODE != libc::O_RDONLY && (found.is_ok() || flags & libc::O_CREAT != 0) {
+        supervisor.note_write(call, &path);
+    }
     // The outcome lists the files that a run used, so that a replay can tell which of them has changed.
     if !path.starts_with("/dev") {
         supervisor.files.insert(path);
@@ -307,6 +310,21 @@ pub(super) fn readlinkat(
 
 /// Lets the kernel change a disk. The thread stops only so that the disks of [nodes](crate::nodes) learn of it.
 pub(super) fn change(_: &mut Supervisor, _: &Call) -> CallResult {
+    Ok(Reply::Kernel)
+}
+
+pub(super) fn mkdirat(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    folder: RawFd,
+    pathname: Ptr,
+) -> CallResult {
+    if let Some(path) = absolute_path(call, folder, pathname)
+        .ok()
+        .filter(|it| !it.exists())
+    {
+        supervisor.note_write(call, &path);
+    }
     Ok(Reply::Kernel)
 }
 

@@ -116,6 +116,7 @@ pub(super) fn listen(
     let id = socket_of(supervisor, call, descriptor)?;
     supervisor.kernel.socket_mut(id)?.process = call.process;
     supervisor.kernel.listen(id, backlog as usize)?;
+    supervisor.note_listener(id);
     Ok(Reply::Result(0))
 }
 
@@ -132,6 +133,9 @@ pub(super) fn connect(
     let timeout = socket.send_timeout;
     let to = destination(call, socket, address, length)?;
     if supervisor.kernel.datagrams(id).is_some() {
+        if let Some(to) = &to {
+            supervisor.note_connection(call, id, to, Ok(()));
+        }
         supervisor.kernel.connect_datagrams(id, to)?;
         return Ok(Reply::Result(0));
     }
@@ -141,7 +145,9 @@ pub(super) fn connect(
 
     let waits = !supervisor.kernel.object(id).nonblocking;
     if call.again.is_none() || supervisor.kernel.stream(id).is_none() {
-        match supervisor.kernel.connect(id, &to) {
+        let begun = supervisor.kernel.connect(id, &to);
+        supervisor.note_connection(call, id, &to, begun);
+        match begun {
             Err(Errno::EAGAIN) if waits => {
                 let listener = supervisor.kernel.local_receiver(id, &to)?;
                 return supervisor.wait_for_object(call, listener, timeout);

@@ -275,7 +275,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getcwd, Kernel),
     (Sysno::chdir, Kernel),
     (Sysno::fchdir, Kernel),
-    (Sysno::mkdirat, answer!(files::change)),
+    (Sysno::mkdirat, answer!(files::mkdirat)),
     (Sysno::unlinkat, answer!(files::change)),
     (Sysno::renameat, answer!(files::change)),
     (Sysno::renameat2, answer!(files::change)),

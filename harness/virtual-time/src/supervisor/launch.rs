@@ -31,7 +31,7 @@ use super::{Process, Supervisor, Thread, probe, start, system, watchdog};
 use crate::arch::instructions;
 use crate::calls::limits::FILES_MAX;
 use crate::machine::Lack;
-use crate::{Error, FOLDER, Gap, Outcome, REFUSED_CALLS, World, memory};
+use crate::{BLOCKED, Error, FOLDER, Gap, Outcome, REFUSED_CALLS, World, memory};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
 pub(crate) const USER: u32 = 1000;
@@ -299,6 +299,11 @@ impl Supervisor {
         if !self.refused.is_empty() {
             let lines: String = self.refused.iter().map(String::as_str).collect();
             let _ = fs::write(Path::new(FOLDER).join(REFUSED_CALLS), lines);
+        }
+        let blocked = std::mem::take(&mut self.border).into_blocked();
+        if !blocked.is_empty() {
+            let json = serde_json::to_vec(&blocked).unwrap_or_default();
+            let _ = fs::write(Path::new(FOLDER).join(BLOCKED), json);
         }
         if let Some(name) = &world.gaps
             && !self.gaps.is_empty()

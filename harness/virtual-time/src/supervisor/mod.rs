@@ -7,6 +7,7 @@
 mod answer;
 mod backtrace;
 mod batch;
+mod border;
 mod branch;
 mod checksums;
 mod clock_page;
@@ -98,6 +99,7 @@ pub(crate) struct Supervisor {
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
     pub(crate) gaps: BTreeSet<Gap>,
+    border: border::Border,
     lacks_breakpoints: bool,
     /// The refusals after which earlier processes kept running.
     pub(crate) survived_refusals: crate::calls::RefusalCounts,
@@ -175,6 +177,7 @@ impl Supervisor {
             inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
             gaps: BTreeSet::new(),
+            border: border::Border::default(),
             lacks_breakpoints: false,
             survived_refusals: BTreeMap::new(),
             log: Log::default(),
