@@ -39,6 +39,8 @@ mod events;
 mod interference;
 pub mod live;
 pub mod maelstrom;
+mod neighbours;
+mod node_files;
 mod output;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/platform.rs")]
 mod platform;

@@ -1,16 +1,26 @@
 //! Creates the directory of a run, with a link to the latest one. Files in it are either complete or absent.
 
 use std::fmt::Display;
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::stored::Version;
+use tribunal_engine::util::secrets;
+use tribunal_histories::file;
 
 use crate::exit::Failure;
 use crate::progress::note;
+
+/// The link to the newest run of a folder.
+pub const LATEST: &str = "latest";
+
+/// The beginning of the name of a run's folder.
+const TIME_FORMAT: &str = "%Y-%m-%dT%H-%M-%S-";
+
+/// The longest name of a run that its folder shows.
+const NAME_BYTES_MAX: usize = 120;
 
 /// True once the user knows that files cannot be written.
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
@@ -28,46 +38,34 @@ fn warn(text: &str) {
     }
 }
 
-/// Writes a file under a temporary name and renames it, so that readers only ever see the complete file. If the path is
-/// not a regular file but, for example, a device, a pipe or a symbolic link, writes to it directly.
-pub fn write_whole(
-    path: &Path,
-    write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
-) -> Result<(), Failure> {
-    let filled = |file: File| {
-        let mut out = BufWriter::new(file);
-        write(&mut out)?;
-        out.flush()
-    };
-
-    let written = if fs::symlink_metadata(path).is_ok_and(|file| !file.is_file()) {
-        File::create(path).and_then(filled)
-    } else {
-        let mut name = path.file_name().unwrap_or_default().to_owned();
-        name.push(".part");
-        let part = path.with_file_name(name);
-        let written = File::create(&part).and_then(filled);
-        let written = written.and_then(|()| fs::rename(&part, path));
-        if written.is_err() {
-            // An incomplete file is useless, and a full disk needs the space.
-            let _ = fs::remove_file(&part);
-        }
-        written
-    };
-    written.map_err(Failure::cannot("write", path))
-}
-
-/// Writes a text file, either completely or not at all.
+/// Writes data that is read again, and so must stay as it is.
 pub fn write_text(path: &Path, text: &str) -> Result<(), Failure> {
-    write_whole(path, |out| out.write_all(text.as_bytes()))
+    file::write(path, text).map_err(Failure::cannot("write", path))
 }
 
-/// Writes a JSON file for people to read, either completely or not at all.
+/// Writes such data as JSON that people can read.
 pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
-    write_whole(path, |out| {
-        serde_json::to_writer_pretty(&mut *out, value)?;
-        out.write_all(b"\n")
-    })
+    write_text(
+        path,
+        &pretty(value).map_err(Failure::cannot("write", path))?,
+    )
+}
+
+/// Writes a part of a report, without its secrets.
+pub fn write_report(path: &Path, text: &str) -> Result<(), Failure> {
+    write_text(path, &secrets::hide(text))
+}
+
+/// Writes a part of a report as JSON, without its secrets.
+pub fn write_report_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
+    write_report(
+        path,
+        &pretty(value).map_err(Failure::cannot("write", path))?,
+    )
+}
+
+fn pretty(value: &impl Serialize) -> serde_json::Result<String> {
+    Ok(serde_json::to_string_pretty(value)? + "\n")
 }
 
 /// Refuses a JSON file whose format is newer than `NEWEST`. This is for readers that would otherwise skip or replace
@@ -114,7 +112,9 @@ pub fn new_directory(out: &Path, name: &str) -> Option<PathBuf> {
 }
 
 fn timestamped(name: &str) -> String {
-    format!("{}-{name}", chrono::Utc::now().format("%Y-%m-%dT%H-%M-%S"))
+    let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+    let name = name.replace(|it: char| it == '/' || it.is_control(), "-");
+    format!("{}{name}", chrono::Utc::now().format(TIME_FORMAT))
 }
 
 fn warn_unsaved(out: &Path, error: &io::Error) {
@@ -149,20 +149,26 @@ fn is_refused(error: &io::Error) -> bool {
     )
 }
 
-/// Makes `latest` point to a run. If the system has no links, that does not matter, because the path is printed.
+/// Returns whether a path is a link to a run beside it, which may have been removed.
+pub fn is_link_to_run(path: &Path) -> bool {
+    fs::read_link(path).is_ok_and(|target| {
+        let name = target.to_str().filter(|it| !it.contains('/'));
+        name.is_some_and(|it| chrono::NaiveDateTime::parse_and_remainder(it, TIME_FORMAT).is_ok())
+    })
+}
+
+/// Makes `latest` point to a run, unless something else has that name. Then reports name the run's folder itself.
 pub fn link_latest(out: &Path, run: &Path) {
-    let fresh = out.join(format!("latest.{}", std::process::id()));
-    let target = run.file_name().unwrap_or_default();
-    if std::os::unix::fs::symlink(target, &fresh).is_ok()
-        && fs::rename(&fresh, out.join("latest")).is_err()
-    {
-        let _ = fs::remove_file(&fresh);
+    let link = out.join(LATEST);
+    if link.symlink_metadata().is_err() || is_link_to_run(&link) {
+        // Some file systems have no links.
+        let _ = file::link(Path::new(run.file_name().unwrap_or_default()), &link);
     }
 }
 
 /// Returns the short path of a run's directory, which is `latest` if that points to it.
 pub fn latest(out: &Path, directory: &Path) -> PathBuf {
-    let latest = out.join("latest");
+    let latest = out.join(LATEST);
     let [one, other] = [&*latest, directory].map(fs::canonicalize);
     match (one, other) {
         (Ok(one), Ok(other)) if one == other => latest,
@@ -177,19 +183,6 @@ mod tests {
     use tribunal_test_needs::needs;
 
     use super::*;
-
-    #[test]
-    fn a_link_stays_one_and_its_target_is_written() {
-        let folder = tempfile::tempdir().unwrap();
-        let (link, target) = (folder.path().join("link"), folder.path().join("target"));
-        symlink("target", &link).unwrap();
-        // The second text is shorter, and nothing of the first may remain.
-        for text in ["it is new", "it is"] {
-            write_text(&link, text).unwrap();
-            assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
-            assert_eq!(fs::read_to_string(&target).unwrap(), text);
-        }
-    }
 
     #[needs(shell)]
     #[test]
@@ -208,14 +201,25 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_finished_leaves_nothing_behind() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a.json");
-        let failed = write_whole(&path, |out| {
-            out.write_all(b"half")?;
-            Err(io::ErrorKind::StorageFull.into())
-        });
-        assert!(failed.unwrap_err().message.contains("a.json"));
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    fn any_name_makes_one_folder() {
+        let out = tempfile::tempdir().unwrap();
+        for name in ["shop/stock", "../up", "a\0\nb", &"é".repeat(500)] {
+            let run = run_directory(out.path(), name).unwrap();
+            assert!(run.is_dir() && run.parent() == Some(out.path()), "{name}");
+            assert_eq!(latest(out.path(), &run), out.path().join(LATEST));
+        }
+    }
+
+    #[test]
+    fn a_link_of_the_user_is_not_replaced() {
+        let out = tempfile::tempdir().unwrap();
+        symlink("release-7", out.path().join(LATEST)).unwrap();
+
+        let run = run_directory(out.path(), "a").unwrap();
+        assert_eq!(
+            fs::read_link(out.path().join(LATEST)).unwrap(),
+            Path::new("release-7")
+        );
+        assert_eq!(latest(out.path(), &run), run);
     }
 }

@@ -1,15 +1,16 @@
 //! The stream of events: a JSON object on each line. It goes to a file in the run's directory and, if requested, also
 //! to standard output.
 
-use std::fs::{self, File};
-use std::io::{BufWriter, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use serde_json::Value;
 use tribunal_engine::judge::Operations;
+use tribunal_engine::util::secrets;
 use tribunal_histories::Digest;
+use tribunal_histories::file::Draft;
 
 use crate::directory::kept;
 use crate::exit::Failure;
@@ -61,9 +62,8 @@ pub enum Event<'a> {
 
 pub struct EventLog {
     /// `None` after a write has failed. The failure was printed and does not change the answer.
-    file: Option<BufWriter<File>>,
-    /// The temporary name of the file until it is complete.
-    part: PathBuf,
+    file: Option<Draft>,
+    path: PathBuf,
     /// When the file was last flushed, so that others could read the events.
     flushed: Instant,
     to_stdout: bool,
@@ -75,11 +75,11 @@ const FLUSH_EVERY: Duration = Duration::from_millis(500);
 impl EventLog {
     /// Opens a log in a run's directory. With `to_stdout`, the events also go to standard output.
     pub fn new(directory: &Path, to_stdout: bool) -> Self {
-        let part = directory.join("events.jsonl.part");
-        let file = File::create(&part).map_err(Failure::cannot("write", &part));
+        let path = directory.join("events.jsonl");
+        let file = Draft::visible(&path).map_err(Failure::cannot("write", &path));
         Self {
-            file: kept(file).map(BufWriter::new),
-            part,
+            file: kept(file),
+            path,
             flushed: now(),
             to_stdout,
         }
@@ -91,12 +91,12 @@ impl EventLog {
             terminal::print(&line);
         }
         if let Some(file) = &mut self.file {
-            let mut written = writeln!(file, "{line}");
+            let mut written = writeln!(file, "{}", secrets::hide(&line));
             if self.flushed.elapsed() >= FLUSH_EVERY {
                 written = written.and_then(|()| file.flush());
                 self.flushed = now();
             }
-            let written = written.map_err(Failure::cannot("write", &self.part));
+            let written = written.map_err(Failure::cannot("write", &self.path));
             if kept(written).is_none() {
                 self.file = None;
             }
@@ -113,10 +113,8 @@ impl EventLog {
 
     /// Gives the file its final name, because it is complete.
     pub fn finish(self) {
-        if let Some(mut file) = self.file {
-            let whole = file.flush();
-            let whole = whole.and_then(|()| fs::rename(&self.part, self.part.with_extension("")));
-            kept(whole.map_err(Failure::cannot("write", &self.part)));
+        if let Some(file) = self.file {
+            kept(file.finish().map_err(Failure::cannot("write", &self.path)));
         }
     }
 }

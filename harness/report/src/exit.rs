@@ -158,8 +158,7 @@ fn excerpt(line: &str) -> String {
 
 impl Failure {
     fn new(exit: Exit, message: impl ToString) -> Self {
-        let message = message
-            .to_string()
+        let message = tribunal_engine::util::secrets::hide(&message.to_string())
             .split_inclusive('\n')
             .map(excerpt)
             .collect();

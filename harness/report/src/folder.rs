@@ -16,14 +16,15 @@ use std::path::{Path, PathBuf};
 use chrono::SecondsFormat;
 use maud::Markup;
 use quick_junit::TestCase;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tribunal_engine::investigate::finding::{Finding, Replay};
 use tribunal_engine::stored::Version;
 use tribunal_engine::util::command::{program, quoted};
-use tribunal_histories::{Format, History, Trace};
+use tribunal_engine::util::secrets;
+use tribunal_histories::{Format, History, Trace, file};
 
-use crate::directory::{kept, latest, refuse_newer, write_json, write_text, write_whole};
+use crate::directory::{kept, latest, refuse_newer, write_report, write_report_json, write_text};
 use crate::exit::{Exit, Failure};
 use crate::explanation::{Explanation, replay_command};
 use crate::pages::{html, picture};
@@ -87,13 +88,12 @@ impl Ending<'_> {
 
 impl RunFolder {
     /// Uses a folder that [`crate::directory::run_directory`] has created. `config` has the values of the command's flags.
-    pub fn at(out: &Path, path: PathBuf, config: Value) -> Self {
-        let arguments = std::env::args_os().map(|argument| argument.to_string_lossy().into_owned());
+    pub fn at(out: &Path, path: PathBuf, arguments: &[String], config: Value) -> Self {
         let record = RunRecord {
             version: Version,
             tool_version: env!("CARGO_PKG_VERSION"),
             commit: crate::build::COMMIT.get().copied(),
-            command: arguments.collect(),
+            command: arguments.to_vec(),
             config,
             host: format!("{} {}", std::env::consts::OS, std::env::consts::ARCH),
             started: now(),
@@ -112,14 +112,6 @@ impl RunFolder {
         };
         folder.write_record();
         folder
-    }
-
-    /// Records another command line than that of this process.
-    #[must_use]
-    pub fn with_arguments(mut self, arguments: &[String]) -> Self {
-        self.record.command = arguments.to_vec();
-        self.write_record();
-        self
     }
 
     /// Returns the folder.
@@ -221,8 +213,11 @@ impl RunFolder {
             crate::build::name()
         );
         let junit = ending.junit_xml(report);
-        let write = |name: &str, text: &str| kept(write_text(&self.path.join(name), text));
-        kept(write_json(&self.path.join("verdict.json"), ending.verdict));
+        let write = |name: &str, text: &str| kept(write_report(&self.path.join(name), text));
+        kept(write_report_json(
+            &self.path.join("verdict.json"),
+            ending.verdict,
+        ));
         write("junit.xml", &junit);
         write("summary.md", &summary);
         if let Some(first) = report.failures.first() {
@@ -242,7 +237,7 @@ impl RunFolder {
     }
 
     fn write_record(&self) {
-        kept(write_json(&self.path.join("run.json"), &self.record));
+        kept(write_report_json(&self.path.join("run.json"), &self.record));
     }
 
     fn finding_files(&self, folder: &Path, finding: &Finding, json: &Value) -> Result<(), Failure> {
@@ -255,7 +250,7 @@ impl RunFolder {
         {
             write_trace(&folder.join("trace.full.jsonl"), full)?;
         }
-        write_json(
+        write_report_json(
             &folder.join("counterexample.json"),
             &(json, &finding.run.verdict),
         )?;
@@ -344,6 +339,25 @@ pub fn check_version(folder: &Path) -> Result<(), Failure> {
     record.map_or(Ok(()), |record| refuse_newer::<VERSION>(record))
 }
 
+/// Returns whether Tribunal has created a folder for a run. Other tools call their files `run.json` too.
+pub fn is_run(folder: &Path) -> bool {
+    #[derive(Deserialize)]
+    #[expect(dead_code, reason = "only the presence of the fields matters")]
+    struct Signature {
+        tool_version: String,
+        command: Vec<String>,
+        config: Value,
+        host: String,
+        started: String,
+        complete: bool,
+        runs: u64,
+    }
+
+    let path = folder.join("run.json");
+    path.is_file()
+        && fs::read(path).is_ok_and(|it| serde_json::from_slice::<Signature>(&it).is_ok())
+}
+
 /// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.
 pub fn is_in_use(folder: &Path) -> bool {
     !fs::File::open(folder).is_ok_and(|folder| folder.try_lock().is_ok())
@@ -370,7 +384,7 @@ fn failure_files(
         write_trace(&folder.join("trace.jsonl"), trace)?;
     }
 
-    let write = |name: &str, text: &str| write_text(&folder.join(name), text);
+    let write = |name: &str, text: &str| write_report(&folder.join(name), text);
     write(
         "README.txt",
         &(terminal::plain_failure(failure, Detail::Verbose) + "\n"),
@@ -391,7 +405,7 @@ fn tell_github(report: &Report<'_>, summary: &str) {
     }
     if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
         let file = OpenOptions::new().create(true).append(true).open(&path);
-        let written = file.and_then(|mut file| file.write_all(summary.as_bytes()));
+        let written = file.and_then(|mut file| file.write_all(secrets::hide(summary).as_bytes()));
         kept(written.map_err(Failure::cannot("write", Path::new(&path))));
     }
 }
@@ -402,7 +416,7 @@ fn tell_github(report: &Report<'_>, summary: &str) {
 /// If the file cannot be written.
 pub fn write_trace(path: &Path, trace: &Trace) -> Result<(), Failure> {
     create(path.parent().unwrap_or(Path::new("")))?;
-    write_whole(path, |out| trace.write(out))
+    file::write_with(path, |mut out| trace.write(&mut out)).map_err(Failure::cannot("write", path))
 }
 
 /// Writes `history.jsonl` and, for Knossos and Elle, `history.edn`. Creates the folder if needed.
@@ -415,13 +429,15 @@ pub fn write_history(folder: &Path, history: &History) -> Result<(), Failure> {
         ("history.jsonl", Format::Jsonl),
         ("history.edn", Format::Edn),
     ] {
-        write_whole(&folder.join(name), |out| {
+        let path = folder.join(name);
+        file::write_with(&path, |out| {
             let mut writer = format.writer(out).map_err(io::Error::other)?;
             history
                 .records()
                 .try_for_each(|event| writer.write(&event))?;
             writer.finish()
-        })?;
+        })
+        .map_err(Failure::cannot("write", &path))?;
     }
     Ok(())
 }

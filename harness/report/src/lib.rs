@@ -28,6 +28,7 @@ pub mod junit;
 pub mod logs;
 #[cfg(feature = "cli")]
 pub mod markdown;
+pub mod marks;
 #[cfg(feature = "html")]
 pub mod pages;
 pub mod paragraph;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::secrets;
 
 pub enum Progress {
     /// A bar on a terminal, or a spinner.
@@ -169,6 +170,6 @@ pub(crate) fn workflow_command(text: &str) {
     let _ = writeln!(
         anstream::stderr(),
         "{}",
-        crate::escape::text(text.trim_end())
+        crate::escape::text(&secrets::hide(text.trim_end()))
     );
 }

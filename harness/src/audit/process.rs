@@ -175,7 +175,7 @@ impl Place {
         let (file, latest) = (folder.join("subject.toml"), folder.join("latest"));
         fs::create_dir_all(&folder).map_err(refused("create", &folder))?;
         let text = settings.file(&package, &self.client_command(&binary, &package));
-        fs::write(&file, text).map_err(refused("write", &file))?;
+        tribunal_histories::file::write(&file, text).map_err(refused("write", &file))?;
         // An earlier verdict must not be taken for this one.
         if latest.is_symlink() {
             fs::remove_file(&latest).map_err(refused("remove", &latest))?;
@@ -192,6 +192,7 @@ impl Place {
         command
             .args(self.arguments(""))
             .args(words)
+            .envs(tribunal_engine::util::secrets::variables())
             .stdin(Stdio::null());
         for variable in seeds::VARIABLES.into_iter().chain(["TRIBUNAL_REAL_TIME"]) {
             command.env_remove(variable);
@@ -232,8 +233,9 @@ impl Place {
             },
         };
         let folder = self.folder();
-        let written = fs::create_dir_all(&folder)
-            .and_then(|()| fs::write(folder.join("outcome.json"), json.to_string()));
+        let written = fs::create_dir_all(&folder).and_then(|()| {
+            tribunal_histories::file::write(folder.join("outcome.json"), json.to_string())
+        });
         written.map_err(refused("write to", &folder))
     }
 

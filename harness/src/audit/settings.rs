@@ -1,5 +1,6 @@
 //! The settings of an audit, as a subject file and a plan.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,6 +8,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use serde_json::json;
 use tribunal_audit::server::NODES_MAX;
+use tribunal_engine::util::secrets;
 use tribunal_histories::SortedMap;
 use tribunal_simulator::calls;
 use tribunal_simulator::testing::Topic;
@@ -79,13 +81,30 @@ impl Settings {
         };
         let name = program.file_stem().unwrap_or_default().to_string_lossy();
         let mut command = vec![literal(&program.to_string_lossy())];
-        command.extend_from_slice(&self.arguments);
+        // A text with placeholders is no literal secret.
+        let unless_filled = |text: &String, concealed| {
+            if text.contains('{') {
+                text.clone()
+            } else {
+                concealed
+            }
+        };
+        let arguments = self
+            .arguments
+            .iter()
+            .zip(secrets::conceal_arguments(&self.arguments));
+        command.extend(arguments.map(|(text, concealed)| unless_filled(text, concealed)));
+        let environment = self.environment.iter();
+        let environment = BTreeMap::from_iter(
+            environment
+                .map(|(name, text)| (name, unless_filled(text, secrets::conceal(name, text)))),
+        );
 
         let mut tables = vec![json!({
             "name": name,
             "nodes": self.nodes,
             "client": { "command": client, "timeout_ms": (self.timeout + GRACE).as_millis() as i64 },
-            "node": { "command": command, "ports": self.ports, "environment": self.environment },
+            "node": { "command": command, "ports": self.ports, "environment": environment },
         })];
         // This comes last, so that the user's text can continue it.
         if !self.survives.is_empty() {

@@ -25,12 +25,13 @@ use tribunal_audit::server::{NetworkKind, TRIAL};
 use tribunal_audit::world::{INNER_RUN, InnerRun};
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::log;
+use tribunal_histories::file::Mark;
 use tribunal_protocols::registry::Protocol;
 pub(crate) use tribunal_report::paragraph::wrapped;
 use tribunal_simulator::runner::runner;
 
 pub(crate) use exit::{EXIT_CODES, Exit, Failure};
-use files::clean;
+use files::{clean, outputs};
 pub(crate) use interrupt::{interrupted, unless_interrupted};
 use investigate::{keep, logs, replay, shrink};
 use judge::{check, convert, generate};
@@ -41,7 +42,7 @@ pub(crate) use plan::profile::Resolved;
 pub(crate) use plan::seeds::{SeedArgs, seed};
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
 use plan::values::{OnOff, named};
-use plan::{aliases, help, profile, tips};
+use plan::{aliases, help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
@@ -115,6 +116,18 @@ enum CliCommand {
     World(world::Args),
 }
 
+impl CliCommand {
+    /// Returns the argument that names the file which the command produces, and the kind of that file.
+    fn main_output(&self) -> Option<(&'static str, Mark)> {
+        match self {
+            Self::Convert(_) => Some(("out", outputs::HISTORY)),
+            Self::Generate(_) => Some(("output", outputs::HISTORY)),
+            Self::Explore(_) | Self::Shrink(_) => Some(("output", outputs::TRACE)),
+            _ => None,
+        }
+    }
+}
+
 const COLORS: [(&str, ColorChoice); 3] = [
     ("auto", ColorChoice::Auto),
     ("always", ColorChoice::Always),
@@ -183,13 +196,14 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     }
 
     #[cfg(target_os = "linux")]
-    audit::file::hide_passwords(&arguments)?;
+    audit::file::refuse_connection_strings(&arguments)?;
 
     let (cli, resolved) = parse(arguments, None)?;
     *format = errors::resolved_format(&resolved);
     cli.color.write_global();
     log::init().map_err(Failure::usage)?;
     tribunal_checkers::validate_skipped_methods().map_err(Failure::usage)?;
+    outputs::check_all(&resolved, cli.command.main_output())?;
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
         CliCommand::Simulate(args) => simulate::run(args, &resolved),
@@ -240,6 +254,7 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
 /// Parses the arguments. If a profile changes any defaults, they are parsed again with those. Defaults that are
 /// `pinned` replace the profile and the variables.
 fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(Cli, Resolved)> {
+    let arguments = secrets::conceal(&arguments);
     let typed = arguments
         .iter()
         .map(|it| it.to_string_lossy().into_owned())

@@ -102,3 +102,49 @@ fn a_campaign_spares_the_files_of_others() {
     );
     assert_eq!(place.read("plan/shards/0.json"), "mine");
 }
+
+#[test]
+fn the_plan_of_another_version_is_read_but_not_run() {
+    let place = Place::new();
+    place.run_all("0 campaign plan plan --shards 2 -- simulate raft --seeds 0..2");
+    let plan = place.read("plan/plan.json");
+    place.write(
+        "plan/plan.json",
+        plan.replace(env!("CARGO_PKG_VERSION"), "0.0.1"),
+    );
+
+    place.run_all(
+        "0 campaign status plan => 0 of 2 shards
+         2 campaign merge plan => 0 of 2 shards
+         64 campaign run plan => made by tribunal 0.0.1
+         64 campaign run-shard plan 0 => made by tribunal 0.0.1",
+    );
+}
+
+#[cfg(target_os = "linux")]
+#[tribunal_test_needs::needs(shell, ptrace)]
+#[test]
+fn a_changed_program_is_tested_again() {
+    // Only the run shows that the program reads this file.
+    let shell = r#"command = ["sh", "-c", 'read bug < {here}/$0.txt; exec "$@" $bug', "bug", "#;
+    let subject = crate::audit::file::file("", "").replace(", \"\"]\nothers", "]\nothers");
+    let subject = subject.replace(", \"\"]\n\n[health]", "]\n\n[health]");
+    let place = Place::with("subject.toml", subject.replacen("command = [", shell, 1));
+    place.write("bug.txt", "none\n");
+    place.run_all(
+        "0 campaign plan plan --shards 1 -- audit subject.toml --faults none --time-limit 1 --seeds 0..1 --shrink off
+         0 campaign run plan",
+    );
+
+    place.write("bug.txt", "answers-itself\n");
+    place.run_all(
+        "2 campaign merge plan => bug.txt has changed
+         1 campaign run plan",
+    );
+
+    place.write("bug.txt", "none\n");
+    place.run_all(
+        "1 campaign merge plan
+         0 campaign run plan",
+    );
+}

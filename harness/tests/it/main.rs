@@ -1,6 +1,7 @@
 //! Tests the harness as its users see it, with a module for each command or group of commands.
 //!
 //! `matrix` and `passes` cut across the commands: they test that no fault is ignored, and that no pass is unearned.
+//! `safety` tests that no command harms the machine or reveals a secret.
 
 mod audit;
 mod campaign;
@@ -13,5 +14,7 @@ mod matrix;
 mod passes;
 mod reports;
 mod repository;
+#[cfg(target_os = "linux")]
+mod safety;
 mod simulate;
 mod support;

@@ -198,6 +198,32 @@ pub fn check_installed(name: &str, path: &OsStr) -> Result<(), String> {
     Ok(())
 }
 
+/// The subfolder with an empty file for each content that was unpacked, named by its checksum.
+const UNPACKED: &str = ".unpacked";
+
+/// Writes a file, unless that would replace one that the user has written or edited.
+fn unpack_file(place: &Path, content: &[u8], unpacked: &Path) -> io::Result<()> {
+    let record = |content: &[u8]| unpacked.join(format!("{:08x}", crc32fast::hash(content)));
+    let old = fs::read(place).ok();
+    if old
+        .as_ref()
+        .is_some_and(|old| old != content && !record(old).exists())
+    {
+        return Err(io::Error::other(format!(
+            "{} differs from the built-in file; audit it by that path, or remove it",
+            place.display()
+        )));
+    }
+
+    fs::create_dir_all(unpacked)?;
+    tribunal_histories::file::write(record(content), "")?;
+    if old.as_deref() != Some(content) {
+        fs::create_dir_all(place.parent().unwrap_or(unpacked))?;
+        tribunal_histories::file::write(place, content)?;
+    }
+    Ok(())
+}
+
 /// Writes the files of a subject. Returns the path of the subject's own file, and its parameter. Returns `None` if
 /// there is no subject with this name.
 pub fn unpack(name: &str, under: &Path) -> io::Result<Option<(PathBuf, Option<Parameter>)>> {
@@ -213,8 +239,7 @@ pub fn unpack(name: &str, under: &Path) -> io::Result<Option<(PathBuf, Option<Pa
             continue;
         }
         let place = under.join(&*path);
-        fs::create_dir_all(place.parent().unwrap_or(under))?;
-        fs::write(&place, file.contents())?;
+        unpack_file(&place, file.contents(), &under.join(UNPACKED))?;
         // All other files are programs. The embedded archive does not store that they may be run.
         if !path.ends_with(".toml") && !path.ends_with(".sql") {
             fs::set_permissions(&place, Permissions::from_mode(0o755))?;
@@ -239,6 +264,19 @@ mod tests {
 
         fs::write(folder.path().join("redis-server"), "").unwrap();
         check().unwrap();
+    }
+
+    #[test]
+    fn only_an_unpacked_file_is_replaced() {
+        let folder = tempfile::tempdir().unwrap();
+        let (place, unpacked) = (folder.path().join("a"), folder.path().join(UNPACKED));
+        unpack_file(&place, b"old", &unpacked).unwrap();
+        unpack_file(&place, b"new", &unpacked).unwrap();
+        assert_eq!(fs::read(&place).unwrap(), b"new");
+
+        fs::write(&place, "edited").unwrap();
+        unpack_file(&place, b"new", &unpacked).unwrap_err();
+        assert_eq!(fs::read(&place).unwrap(), b"edited");
     }
 
     #[test]

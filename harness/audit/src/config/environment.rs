@@ -1,7 +1,7 @@
 //! The environment variables whose values a run may store.
 
-/// The variables whose values are recorded, besides those that begin with `LC_` or `TRIBUNAL_`. Runtimes read them, and
-/// they hold no secrets.
+/// The variables whose values are recorded, besides those that begin with `LC_`. Runtimes or worlds read them, and they
+/// hold no secrets.
 const PUBLIC: &[&str] = &[
     "GODEBUG",
     "GOGC",
@@ -30,6 +30,9 @@ const PUBLIC: &[&str] = &[
     "SHELL",
     "SSL_CERT_DIR",
     "SSL_CERT_FILE",
+    "TRIBUNAL_CACHE",
+    "TRIBUNAL_SKIP_METHODS",
+    "TRIBUNAL_UNPACKED",
     "TZ",
     "USER",
     "VIRTUAL_ENV",
@@ -40,5 +43,5 @@ pub(crate) const OWN: &str = "TRIBUNAL_";
 
 /// Returns whether a run stores the value of a variable.
 pub(crate) fn is_recorded(name: &str) -> bool {
-    PUBLIC.contains(&name) || name.starts_with("LC_") || name.starts_with(OWN)
+    PUBLIC.contains(&name) || name.starts_with("LC_")
 }

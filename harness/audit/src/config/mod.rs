@@ -22,6 +22,7 @@ pub(crate) mod error;
 pub(crate) mod events;
 pub(crate) mod group;
 pub(crate) mod image;
+mod limits;
 pub(crate) mod network_kind;
 pub(crate) mod operations;
 pub(crate) mod placeholders;

@@ -3,6 +3,8 @@
 
 use tribunal_engine::util::spelling;
 
+use super::limits::{Expansion, check_nesting};
+
 /// The placeholders, as they are listed in messages.
 pub(super) const NAMES: &str = "{node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}";
 
@@ -13,7 +15,9 @@ pub(crate) fn replace_placeholders(
     text: &str,
     value: &mut dyn FnMut(&str) -> Result<String, String>,
 ) -> Result<String, String> {
-    let mut filled = String::new();
+    check_nesting(text)?;
+
+    let (mut filled, mut expansion) = (String::new(), Expansion::default());
     let mut rest = text;
     while let Some(place) = rest.find(['{', '}']) {
         filled.push_str(&rest[..place]);
@@ -27,7 +31,7 @@ pub(crate) fn replace_placeholders(
         let Some((name, after)) = split_braced(rest) else {
             return Err(format!("unmatched brace in `{text}`; {LITERAL_BRACES}"));
         };
-        filled.push_str(&value(name)?);
+        filled.push_str(&expansion.add(value(name)?)?);
         rest = after;
     }
     Ok(filled + rest)

@@ -18,6 +18,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, kill_process_group};
+use tribunal_engine::util::secrets;
 use tribunal_virtual_time::hosts::{self, Host};
 
 use super::violation::NodeProblem;
@@ -83,6 +84,10 @@ impl NodeProcess {
         host: Option<Host>,
     ) -> io::Result<Self> {
         let no_program = || io::Error::new(io::ErrorKind::NotFound, "the command is empty");
+        let command = command.iter().map(|word| secrets::reveal(word));
+        let command: Vec<_> = command
+            .collect::<Result<_, _>>()
+            .map_err(io::Error::other)?;
         let (program, arguments) = command.split_first().ok_or_else(no_program)?;
         fs::create_dir_all(folder)?;
         let stderr = File::options().create(true).append(true).open(stderr)?;

@@ -52,13 +52,8 @@ impl Plan {
             None => {}
         }
 
-        let parameters = self
-            .settings
-            .parameters
-            .iter()
-            .map(|(name, value)| (name.get_ref(), value));
-        for (name, value) in parameters.chain(&self.settings.variables) {
-            parts.push(format!("--set {}", quoted(&format!("{name}={value}"))));
+        for assignment in self.settings.assignments() {
+            parts.push(format!("--set {}", quoted(&assignment)));
         }
 
         let options = self.options_of(Lineage::of(seed).root);

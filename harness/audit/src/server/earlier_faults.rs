@@ -61,7 +61,7 @@ pub(super) fn keep(folder: &Path, faults: &[(u64, Fault)], starts_synced: bool) 
     };
     let text = serde_json::to_vec(&file).unwrap_or_default();
     // Only `--schedule-from` needs the file, and reports it if it is missing.
-    let _ = fs::write(folder.join(FILE), text);
+    let _ = tribunal_histories::file::write(folder.join(FILE), text);
 }
 
 impl EarlierFaults {

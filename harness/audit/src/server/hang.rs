@@ -1,7 +1,6 @@
 //! The verdicts on the parts that have not [recovered](tribunal_engine::recovery), with their last lines and waiting threads.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
@@ -281,7 +280,7 @@ impl Stalls {
         } else {
             0
         }));
-        if fs::write(folder.join(THREADS), self.listing(settings)).is_ok() {
+        if tribunal_histories::file::write(folder.join(THREADS), self.listing(settings)).is_ok() {
             sentences.push(format!(
                 "All threads are in {THREADS}, beside the nodes' logs."
             ));

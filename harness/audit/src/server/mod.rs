@@ -55,9 +55,7 @@ pub use self::real_time::InRealTime;
 pub use crate::config::built_in;
 pub use crate::config::claims::{claimed, needs_disks, parse_faults};
 pub use crate::config::database::running::{REPLICA_PASSWORD, URL_PASSWORD, write_subject};
-pub use crate::config::database::url::{
-    hide_passwords, is_connection_string, is_url, split_password,
-};
+pub use crate::config::database::url::{is_connection_string, is_url, split_password};
 pub use crate::config::network_kind::NetworkKind;
 pub use crate::config::operations::operations;
 pub use crate::config::settings::Settings;

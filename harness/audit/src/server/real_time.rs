@@ -16,6 +16,7 @@ use tribunal_report::progress::note;
 use super::cluster::Cluster;
 use super::plan::Plan;
 use crate::interference::Interference;
+use crate::node_files;
 
 /// If the first run takes longer than this to begin, the user is told what it waits for.
 const SLOW_START: Duration = Duration::from_secs(5);
@@ -67,6 +68,7 @@ impl InRealTime {
         let mut cluster = started?;
         if let Some(failure) = cluster.take_setup_error() {
             cluster.stop();
+            node_files::hide_secrets(&self.plan.directory.join(seed.to_string()));
             return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,
                 _ => failure.sentences.join("\n"),

@@ -372,7 +372,7 @@ impl Script {
     }
 
     pub(crate) fn write(&self, folder: &Path) -> io::Result<()> {
-        fs::write(folder.join(DATA_FILE), serde_json::to_vec(self)?)
+        tribunal_histories::file::write(folder.join(DATA_FILE), serde_json::to_vec(self)?)
     }
 
     /// Returns the statements for a report. The last one is a comment on the trial.
@@ -416,7 +416,7 @@ pub(crate) fn of_counterexample(folder: &Path, run: &Outcomes) -> Vec<SqlStateme
     };
 
     // The report has the same lines.
-    let _ = fs::write(
+    let _ = tribunal_histories::file::write(
         folder.join(SQL_FILE),
         String::from_iter(statements.iter().map(|it| format!("{it}\n"))),
     );

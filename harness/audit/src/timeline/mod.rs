@@ -24,7 +24,8 @@ use tribunal_engine::judge::Outcomes;
 use tribunal_engine::run::events::{Kind, Timeline};
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::moment::Moment;
-use tribunal_histories::NodeId;
+use tribunal_engine::util::secrets;
+use tribunal_histories::{NodeId, file};
 use tribunal_virtual_time::journal::Entry;
 
 use crate::sql_script;
@@ -67,7 +68,8 @@ pub(crate) fn write(
     timeline.statements = sql_script::of_counterexample(folder, run);
 
     fs::create_dir_all(folder)?;
-    fs::write(folder.join(FILE), serde_json::to_vec(&timeline)?)
+    let json = serde_json::to_string(&timeline)?;
+    file::write(folder.join(FILE), &*secrets::hide(&json))
 }
 
 /// Marks the failure of a run again if it also has accepted ones, which the stored timeline may show instead.

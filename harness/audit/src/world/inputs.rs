@@ -88,11 +88,16 @@ fn digest(path: &Path, method: Method) -> io::Result<Digest> {
     Ok(digest)
 }
 
+/// Returns the digest of a file, if it can be read.
+pub fn digest_of(path: &Path) -> Option<Digest> {
+    digest(path, Method::Crc).ok()
+}
+
 /// Returns the digests of these files, and of the names in their folders. Leaves out what cannot be read.
 pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
     let listings: BTreeSet<_> = files.iter().map(|it| it.with_file_name(LISTING)).collect();
     let paths = files.iter().chain(&listings);
-    let digests = paths.filter_map(|path| Some((path.clone(), digest(path, Method::Crc).ok()?)));
+    let digests = paths.filter_map(|path| Some((path.clone(), digest_of(path)?)));
     digests.collect()
 }
 

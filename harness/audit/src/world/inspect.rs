@@ -291,7 +291,7 @@ impl Attempt<'_> {
         let outcome = in_scratch(&self.recipe, |scratch| {
             recipe.hide_foreign_home(&scratch.with_file_name("home"));
             recipe.world(scratch).inspect(inspection, &pass_on, stop)
-        });
+        })?;
 
         match (last.take(), outcome.map_err(Failure::unavailable)?) {
             (Some(last), _) => last.map(Ok),

@@ -49,20 +49,23 @@ use tribunal_engine::subject::{
 use tribunal_engine::util::log;
 use tribunal_histories::{History, NodeId};
 use tribunal_report::progress::note;
-use tribunal_virtual_time::REFUSED_CALLS;
+use tribunal_virtual_time::{BLOCKED, REFUSED_CALLS};
 
 use copies::FreshCopy;
 pub use cpu::cpu_times;
 pub use environment::Environment;
 pub(crate) use inner::is_warm;
 pub use inner::{INNER_RUN, InnerRun, JudgedApart};
+pub use inputs::digest_of;
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
 pub use processes::can_run_worlds;
 use processes::{examine_fresh_copy, run_and_judge};
 use recipe::Recipe;
 pub(crate) use recipe::environment;
-pub use recipe::{RecordedAudit, probe_here, recorded_audit, recorded_world};
+pub use recipe::{
+    RecordedAudit, changed_parameters, opened_files, probe_here, recorded_audit, recorded_world,
+};
 use replay::replay_command;
 pub use replay::{Likeness, Replay, replay, replay_with, timeline};
 pub(crate) use rounds::is_steered;
@@ -73,7 +76,7 @@ pub(crate) use script::{
 use script::{read_script, take_script};
 pub(crate) use spool::{Spool, Unfinished};
 pub(crate) use steering::{Steering, begin_test, workload_options};
-pub use trial::FirstRun;
+pub use trial::{FirstRun, Unfit};
 pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
@@ -374,8 +377,10 @@ impl<E: Subject> InVirtualTime<E> {
             // The seed may have run before, for a kept failure or to check determinism.
             let _ = fs::remove_dir_all(&folder);
             fs::rename(&inner, &folder).map_err(|error| error.to_string())?;
-            // The list exists only if a call was refused, and a folder that remains does no harm.
-            let _ = fs::rename(running_dir.join(REFUSED_CALLS), parent.join(REFUSED_CALLS));
+            // These lists exist only if they have entries, and a folder that remains does no harm.
+            for name in [BLOCKED, REFUSED_CALLS] {
+                let _ = fs::rename(running_dir.join(name), parent.join(name));
+            }
             let _ = fs::remove_dir_all(running_dir);
         }
 
@@ -478,6 +483,12 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         let made = timeline(&folder, stop);
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
             note(&format!("warning: {failure}"));
+        }
+
+        // `logs --original` cannot repeat the run once its program is fixed. It reports the error, if one remains.
+        let original = self.folder.join(run.seed.to_string());
+        if original != folder && made.is_ok() {
+            let _ = timeline(&original, stop);
         }
         Some(crate::timeline::without_known(made.ok()?, run, &folder))
     }

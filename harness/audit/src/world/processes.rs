@@ -20,11 +20,11 @@ use super::outcomes::{self, JudgedRun};
 use super::recipe::Recipe;
 use super::script::second_part_after;
 use super::{snapshots, spool};
-use crate::embedded;
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short};
 use crate::interference::{Interference, killed_from_outside};
 use crate::platform::hosts::node_on;
 use crate::platform::pinned::Pinned;
+use crate::{embedded, node_files};
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
@@ -41,6 +41,17 @@ pub(super) const TICK: Duration = Duration::from_millis(10);
 /// Makes the run of a recipe, and has it judged. Records the outcome of the world in the recipe. The error says why
 /// there is no verdict.
 pub(super) fn run_and_judge(
+    recipe: &mut Recipe,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<JudgedRun, String> {
+    let judged = run_then_judge(recipe, folder, stop);
+    // The judge may need the secrets, and a run that has no verdict leaves its files too.
+    node_files::hide_secrets(folder);
+    judged
+}
+
+fn run_then_judge(
     recipe: &mut Recipe,
     folder: &Path,
     stop: &dyn Fn() -> bool,
@@ -140,6 +151,7 @@ fn run_copy<T: DeserializeOwned>(
     let interference = Interference::watch();
     let outcome = run_world(&recipe, &folder, stop);
     let result = copies::take(&folder.join(copies::RESULT));
+    node_files::hide_secrets(&folder);
     // Otherwise its logs show why it has no result. A folder that remains does no harm.
     if result.is_some() {
         let _ = fs::remove_dir_all(parent);
@@ -196,7 +208,8 @@ pub(super) fn run_world(
     drop(pinned);
 
     let outcome = ran.map_err(|error| error.to_string())?.ok_or(STOPPED)?;
-    fs::write(folder.join(LOG), &outcome.stderr).map_err(|error| error.to_string())?;
+    tribunal_histories::file::write(folder.join(LOG), &outcome.stderr)
+        .map_err(|error| error.to_string())?;
     Ok(outcome)
 }
 

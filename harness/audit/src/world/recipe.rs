@@ -10,7 +10,7 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::plan::choices::SeedChoices;
-use tribunal_engine::util::log;
+use tribunal_engine::util::{log, secrets};
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
@@ -327,6 +327,15 @@ impl Recipe {
         variables.remove("PATH").unwrap_or_default()
     }
 
+    /// Returns whether the run was made with this value of a parameter.
+    fn has_parameter(&self, name: &str, value: &str) -> bool {
+        let run = self.inner_run();
+        let given =
+            Vec::<(String, String)>::deserialize(&run.audit["file"]["set"]).unwrap_or_default();
+        let last = given.iter().chain(&run.parameters).rfind(|it| it.0 == name);
+        last.is_some_and(|it| it.1 == value)
+    }
+
     /// Gives parameters of the subject file other values. The run is then no longer expected to be the recorded one.
     pub(super) fn set(&mut self, parameters: &[(String, String)]) {
         for (name, value) in parameters {
@@ -416,6 +425,7 @@ impl Recipe {
                 .into_iter()
                 .filter(|(name, _)| name.starts_with(OWN)),
         );
+        command.envs(secrets::variables());
 
         // The user's checkers need the interpreter that the run had.
         let recorded = self.search_path();
@@ -495,12 +505,20 @@ impl Recipe {
                 .any(|it| **it != self.program)
     }
 
+    /// Returns the variables with the secrets that the plan refers to.
+    pub(super) fn secrets(&self) -> Result<BTreeMap<String, String>, Failure> {
+        let [_, plan] = self.inner_run().arguments();
+        secrets::variables_in(&plan).map_err(Failure::usage)
+    }
+
     /// Returns the environment of the run.
     fn environment(&self) -> BTreeMap<String, String> {
         let mut environment = environment();
         let restored = self.variables.restore(&environment);
         environment.retain(|name, _| self.environment.contains_key(name));
         environment.extend(restored);
+        // A run with a missing secret is refused before it begins.
+        environment.extend(self.secrets().unwrap_or_default());
         // The machine's own folder for temporary files may be read-only in a world.
         environment.insert("TMPDIR".to_owned(), "/tmp".to_owned());
         environment
@@ -577,6 +595,24 @@ pub fn probe_here() -> Result<Outcome, Failure> {
 /// Returns the world whose recipe is in a folder. The world's results are put next to the recipe.
 pub fn recorded_world(folder: &Path) -> Result<World, Failure> {
     Ok(Recipe::read(folder)?.world(folder))
+}
+
+/// Lists the files that the programs of the world in a folder have opened or run.
+pub fn opened_files(folder: &Path) -> Vec<PathBuf> {
+    Recipe::read(folder).map_or_else(|_| Vec::new(), |it| it.inputs().cloned().collect())
+}
+
+/// Returns the parameters that differ from those of the world in a folder. The others only supply its secrets.
+pub fn changed_parameters(
+    folder: &Path,
+    parameters: &[(String, String)],
+) -> Result<Vec<(String, String)>, Failure> {
+    let recipe = Recipe::read(folder)?;
+    let mut changed = parameters.to_vec();
+    changed.retain(|(name, value)| {
+        !(secrets::is_concealed(value) && recipe.has_parameter(name, value))
+    });
+    Ok(changed)
 }
 
 /// Returns the audit that has recorded the world in a folder.

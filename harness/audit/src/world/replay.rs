@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::run::events::{TIMELINE_VERSION, Timeline};
 use tribunal_engine::util::command;
 use tribunal_engine::util::log;
-use tribunal_histories::{EventRecord, History, NodeId, Value};
+use tribunal_histories::{EventRecord, History, NodeId, Value, file};
 use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::machine::Lack;
@@ -50,7 +50,7 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
         let judged = run_and_judge(&mut again, scratch, stop);
         let text = fs::read(scratch.with_file_name(FIRST_DIFFERENCE)).unwrap_or_default();
         (judged, serde_json::from_slice::<Difference>(&text).ok())
-    });
+    })?;
     let (judged, outcome) = match (judged, &again.outcome) {
         (Ok(judged), Some(outcome)) => (judged, outcome),
         // The world did not reach its end, which may be just what the original run did.
@@ -109,9 +109,9 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
         }
 
         // In a folder that is read-only, the run is repeated each time.
-        let _ = fs::copy(scratch.join(timeline::FILE), folder.join(timeline::FILE));
+        let _ = file::copy(&scratch.join(timeline::FILE), &folder.join(timeline::FILE));
         timeline::read(scratch).map_err(|error| error.to_string())
-    });
+    })?;
     made.map_err(|why| {
         Failure::unavailable(format!(
             "cannot build the timeline of {}: {why}",
@@ -178,7 +178,7 @@ pub fn replay_with(
     let judged = in_scratch(&recipe.clone(), |scratch| {
         recipe.hide_foreign_home(&scratch.with_file_name("home"));
         run_and_judge(&mut recipe, &variant_dir, stop)
-    });
+    })?;
     let judged = match (judged, recipe.outcome.map(|outcome| outcome.ending)) {
         (Ok(judged), _) => judged,
         (Err(_), Some(Ending::Exited { code: 1.., .. })) => {
@@ -216,14 +216,13 @@ pub(super) fn refusal(stderr: &[u8]) -> Failure {
 }
 
 /// Repeats a run in a temporary folder.
-pub(super) fn in_scratch<T>(recipe: &Recipe, run: impl FnOnce(&Path) -> T) -> T {
+pub(super) fn in_scratch<T>(recipe: &Recipe, run: impl FnOnce(&Path) -> T) -> Result<T, Failure> {
     let _span = log::enter_run(recipe.full_seed.unwrap_or(recipe.seed));
-    let name = format!("tribunal-replay-{}", std::process::id());
-    let scratch = std::env::temp_dir().join(name);
-    let done = run(&scratch.join(recipe.seed.to_string()));
-    // If the folder cannot be removed, that does no harm.
-    let _ = fs::remove_dir_all(&scratch);
-    done
+    recipe.secrets()?;
+
+    let scratch =
+        tempfile::tempdir().map_err(Failure::cannot("write to", &std::env::temp_dir()))?;
+    Ok(run(&scratch.path().join(recipe.seed.to_string())))
 }
 
 /// Returns the command that repeats the run whose recipe is in a folder.

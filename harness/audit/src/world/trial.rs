@@ -1,11 +1,11 @@
 //! Finds out whether virtual time works for a subject for which this is unknown, by making the first run.
 //!
-//! For example, a server may make a system call that worlds do not support, or need multicast, which they lack. Its
-//! first run then has no result, or no client of `n2` succeeds in it. In that case, real time may work. Otherwise, the
-//! first run counts like any other, even if a checker cannot judge what clients saw.
+//! For example, a server may make a system call that worlds do not support. Its first run then has no result, or no client
+//! of `n2` succeeds in it. Only such a limit of the simulation is a reason for real time, which has no sandbox.
 //!
-//! If one of the user's scripts fails, such as a client, that is reported instead. Real time would only hide the mistake.
-//! Nor would it help against a limit of the machine.
+//! If a program has tried to leave its world, real time would let it change the user's own servers or files. If one of the
+//! user's scripts fails, real time would only hide the mistake. Both are reported instead. Any other first run counts like
+//! the later ones, even if a checker cannot judge what clients saw.
 //!
 //! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
@@ -16,18 +16,19 @@ use std::time::Duration;
 
 use tribunal_checkers::verdict::Judgement;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
-use tribunal_virtual_time::{Ending, REFUSED_CALLS};
+use tribunal_virtual_time::{Blocked, Ending, REFUSED_CALLS};
 
 use super::copies::FreshCopy;
 use super::recipe::Recipe;
 use super::{Extras, InVirtualTime, outcomes};
 use crate::ending::{NO_DATA, SCRIPTS, STARTUP_SCRIPTS};
 use crate::interference::is_interference;
+use crate::neighbours;
 
 /// How long a thread may compute without a system call before its run is given up.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
@@ -44,9 +45,25 @@ pub struct FirstRun {
     pub took: Duration,
 }
 
+/// The reason why an audit cannot go on in virtual time.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Unfit {
+    /// A limit of the simulation, which real time does not have.
+    Limit(String),
+    /// A mistake in the subject, with its remedy.
+    Mistake(String),
+}
+
 impl FirstRun {
+    /// Returns whether the run was unknown without a single success, so that a search would learn nothing.
+    pub fn is_hopeless(&self) -> bool {
+        let outcomes = &self.observed.outcomes;
+        self.has_script_error()
+            || outcomes.verdict.answer() == Answer::Unknown && !serves(&outcomes.faults)
+    }
+
     /// Returns whether one of the user's scripts has failed.
-    pub fn has_script_error(&self) -> bool {
+    fn has_script_error(&self) -> bool {
         self.error_of(SCRIPTS).or(self.startup_error()).is_some()
     }
 
@@ -99,57 +116,36 @@ impl<E: Subject> InVirtualTime<E> {
         other
     }
 
-    /// Makes the run of a seed, for a subject that clients say nothing about, or that cannot run in real time.
+    /// Makes the run of a seed. Unless `needs_successes`, it only has to begin: clients say nothing about the subject,
+    /// or it cannot run in real time.
     ///
     /// # Errors
     ///
-    /// If the run never began. The error says why.
-    pub fn try_start(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
+    /// If the audit cannot go on in virtual time.
+    pub fn try_out(
+        &self,
+        seed: u64,
+        needs_successes: bool,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<FirstRun, Unfit> {
         let run = self.first_run(seed, stop);
         let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
-        match &outcomes.verdict.judgement {
-            _ if run.has_script_error() || has_flooded(&self.folder, seed) => Ok(run),
-            Judgement::Unknown { why, .. } if is_interference(why) => Ok(run),
-            Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
-                Err(why.clone())
-            }
-            _ => Ok(run),
+        if stop() || has_flooded(&self.folder, seed) {
+            return Ok(run);
         }
-    }
 
-    /// Makes the run of a seed.
-    ///
-    /// # Errors
-    ///
-    /// If virtual time does not work for the subject. The error says why.
-    pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
-        let run = self.first_run(seed, stop);
-        let other = self.replace_stalled(&run, stop);
-        let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
-        match &outcomes.verdict.judgement {
-            _ if run.has_script_error() || has_flooded(&self.folder, seed) => Ok(run),
-            Judgement::Unknown { why, .. } if is_interference(why) || why.starts_with(NO_DATA) => {
-                Ok(run)
-            }
-            Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
-                Err(why.lines().next().unwrap_or_default().to_owned())
-            }
-            Judgement::Valid { .. } | Judgement::Unknown { .. } if !stop() => {
-                // A follower that rejects requests is silent in real time too.
-                let serves = outcomes
-                    .faults
-                    .nodes
-                    .values()
-                    .any(|operations| operations.all.ok > 0);
-                let is_suspect = !serves || self.folder.join(REFUSED_CALLS).exists();
-                match silent_node(&outcomes.faults).filter(|_| is_suspect) {
-                    Some(node) => Err(format!("no client of {node} succeeded in virtual time")),
-                    None => Ok(run),
-                }
-            }
-            _ => Ok(run),
-        }
+        let refused = fs::read_to_string(self.folder.join(REFUSED_CALLS)).unwrap_or_default();
+        let signs = Signs {
+            // A world without an ending could not be run at all.
+            has_met_limit: ending_of(&self.folder, seed).is_none_or(|it| is_limit(&it))
+                && other.is_none(),
+            has_refusals: refused.lines().any(|it| !it.contains(": rdrand: ")),
+            blocked: Blocked::read(&self.folder),
+            has_script_error: run.has_script_error(),
+            needs_successes,
+        };
+        signs.judge(outcomes).map(|()| run)
     }
 
     /// Keeps a run until the run of its seed is asked for.
@@ -157,6 +153,69 @@ impl<E: Subject> InVirtualTime<E> {
         *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.observed);
         *self.lock_fresh_copy() = run.fresh_copy;
     }
+}
+
+/// What a first run has shown besides its verdict.
+#[derive(Debug, Default)]
+struct Signs {
+    /// True if the world has ended at a limit of the simulation.
+    has_met_limit: bool,
+    /// True if a system call was refused, which programs often do without.
+    has_refusals: bool,
+    blocked: Blocked,
+    has_script_error: bool,
+    needs_successes: bool,
+}
+
+impl Signs {
+    /// Decides whether the audit can go on in virtual time.
+    fn judge(mut self, outcomes: &Outcomes) -> Result<(), Unfit> {
+        let has_begun = outcomes.simulated_us > 0;
+        let is_served = serves(&outcomes.faults);
+        let silent = silent_node(&outcomes.faults).filter(|_| self.needs_successes);
+        let why = match &outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. } if is_interference(why) || why.starts_with(NO_DATA) => {
+                return Ok(());
+            }
+            Judgement::Unknown { why, .. }
+                if !has_begun || self.needs_successes && !was_complete(&outcomes.verdict) =>
+            {
+                why.clone()
+            }
+            Judgement::Unknown { why, .. } if self.needs_successes && !is_served => why.clone(),
+            Judgement::Invalid { .. } => return Ok(()),
+            _ => match silent {
+                Some(node) => format!("no client of {node} succeeded in virtual time"),
+                None => return Ok(()),
+            },
+        };
+
+        if self.has_met_limit {
+            // The node that would have listened there may never have come that far.
+            let addresses = &mut self.blocked.addresses;
+            addresses.retain(|it| !it.ip().is_loopback() || neighbours::answers(*it));
+        }
+        let is_limit = (self.has_met_limit || self.has_refusals) && !self.has_script_error;
+        match neighbours::advice(&self.blocked) {
+            // Nodes that serve have done without whatever they wanted outside.
+            Some(_) if is_served && !self.has_met_limit => Ok(()),
+            Some(advice) => Err(Unfit::Mistake(format!("{why}\n{advice}"))),
+            None if is_limit => Err(Unfit::Limit(why)),
+            None if has_begun || self.has_script_error => Ok(()),
+            None => Err(Unfit::Mistake(why)),
+        }
+    }
+}
+
+fn is_limit(ending: &Ending) -> bool {
+    !matches!(ending, Ending::Exited { .. } | Ending::TimeLimit)
+}
+
+fn serves(covered: &Coverage) -> bool {
+    covered
+        .nodes
+        .values()
+        .any(|operations| operations.all.ok > 0)
 }
 
 fn ending_of(parent: &Path, seed: u64) -> Option<Ending> {

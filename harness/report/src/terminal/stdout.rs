@@ -7,6 +7,7 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::termios::tcgetwinsize;
+use tribunal_engine::util::secrets;
 
 use super::{Detail, Options, render};
 use crate::progress::note;
@@ -37,7 +38,8 @@ pub fn print_styled(text: &str) {
         return;
     }
 
-    let text = crate::escape::workflow_commands(text);
+    let text = secrets::hide(text);
+    let text = crate::escape::workflow_commands(&text);
     let mut out = anstream::stdout();
     let written = out.write_all(format!("{text}\n").as_bytes());
     if let Err(error) = written.and_then(|()| out.flush()) {

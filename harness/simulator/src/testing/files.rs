@@ -1,13 +1,13 @@
 //! Files about a failure: a page that shows it, its steps, and what clients saw.
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, BufWriter, Write};
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::{Format, History, Trace};
+use tribunal_histories::{Format, History, Trace, file};
 #[cfg(feature = "html")]
 use tribunal_report::pages::{Markup, html};
-use tribunal_report::{Fact, Report};
+use tribunal_report::{Fact, Report, marks};
 
 use super::{Failure, Simulate};
 use crate::runner::runner;
@@ -77,9 +77,8 @@ fn try_to_write(
 
     if let Some(trace) = trace {
         let path = folder.join("trace.jsonl");
-        let mut out = BufWriter::new(File::create(&path)?);
-        trace.write(&mut out)?;
-        out.flush()?;
+        marks::TRACE.check(&path)?;
+        file::write_with(&path, |mut out| trace.write(&mut out))?;
         links.push(Fact::new("replay", format!(".replay({path:?})")));
     }
     Ok(links)
@@ -88,7 +87,8 @@ fn try_to_write(
 #[cfg(feature = "html")]
 fn write_page(folder: &Path, report: &Report<'_>) -> io::Result<String> {
     let page = folder.join("failure.html");
-    fs::write(&page, html::render(report, &Markup::default()))?;
+    marks::PAGE.check(&page)?;
+    file::write(&page, html::render(report, &Markup::default()))?;
     Ok(page.display().to_string())
 }
 
@@ -98,11 +98,10 @@ fn write_page(_: &Path, _: &Report<'_>) -> io::Result<String> {
 }
 
 fn write_history(path: &Path, history: &History) -> io::Result<()> {
-    let mut out = BufWriter::new(File::create(path)?);
-    let mut writer = Format::Jsonl.writer(&mut out).map_err(io::Error::other)?;
-    for event in history.records() {
-        writer.write(&event)?;
-    }
-    writer.finish()?;
-    out.flush()
+    marks::HISTORY.check(path)?;
+    file::write_with(path, |out| {
+        let mut writer = Format::Jsonl.writer(out).map_err(io::Error::other)?;
+        history.records().try_for_each(|it| writer.write(&it))?;
+        writer.finish()
+    })
 }

@@ -141,7 +141,12 @@ pub fn seeds(text: &str) -> Result<Range<u64>, String> {
 
 /// Parses a duration such as `500ms` or `10m`. A bare number is seconds.
 pub fn seconds(text: &str) -> Result<Duration, String> {
-    quantity::duration(text).map_err(|error| error.to_string())
+    const LONGEST: Duration = Duration::from_secs(365 * 24 * 3600);
+
+    match quantity::duration(text).map_err(|error| error.to_string())? {
+        duration if duration > LONGEST => Err("must be at most a year (8760h)".to_owned()),
+        duration => Ok(duration),
+    }
 }
 
 #[cfg(test)]

@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use tribunal_engine::util::quantity::counted;
+use tribunal_report::directory::{LATEST, is_link_to_run};
+use tribunal_report::folder::{is_in_use, is_run};
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
 
+use super::recording::read_json;
 use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::{Exit, Failure};
@@ -21,7 +24,7 @@ const HELP: Help = Help {
         ),
     ],
     common: &["keep", "dry-run", "out-dir"],
-    notes: "A run is a folder that contains a run.json. The runs of tests, which are one folder deeper, count too.",
+    notes: "A run is a folder with a run.json that Tribunal wrote. The runs of tests, which are one folder deeper, count too.",
 };
 
 /// Remove the folders of old runs
@@ -41,23 +44,16 @@ pub(crate) struct Args {
     out_dir: PathBuf,
 }
 
-/// The link to the newest run of a folder.
-const LATEST: &str = "latest";
-
 /// Lists the entries of a folder that are not links.
 fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = fs::read_dir(folder)?.flatten().map(|entry| entry.path());
     Ok(paths.filter(|path| !path.is_symlink()).collect())
 }
 
-fn is_run(folder: &Path) -> bool {
-    folder.join("run.json").is_file()
-}
-
 /// Returns the subfolders in which tests keep their own runs, as those of pytest do.
 fn test_folders(out: &Path) -> Vec<PathBuf> {
     let mut folders = entries(out).unwrap_or_default();
-    folders.retain(|it| !is_run(it) && it.join(LATEST).symlink_metadata().is_ok());
+    folders.retain(|it| !is_run(it) && is_link_to_run(&it.join(LATEST)));
     folders
 }
 
@@ -90,6 +86,12 @@ pub(crate) fn latest_run(out: &Path) -> PathBuf {
     let has_failures = |run: &Path| entries(&run.join("failures")).is_ok_and(|it| !it.is_empty());
 
     let link = out.join(LATEST);
+    if link.symlink_metadata().is_ok() && !is_link_to_run(&link) && !is_run(&link) {
+        // The user's own file has that name.
+        let newest = runs(out).ok().and_then(|it| it.into_iter().next());
+        return newest.unwrap_or(link);
+    }
+
     let of_tests = test_folders(out).into_iter().map(|it| it.join(LATEST));
     of_tests
         .filter(|run| time(run) > time(&link))
@@ -108,10 +110,15 @@ fn remove_empty_tests(out: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Returns whether a command still writes to a run. Where the file system has no locks, only the record can tell.
+fn is_running(run: &Path) -> bool {
+    is_in_use(run) && read_json(&run.join("run.json"))["ended"].is_null()
+}
+
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let runs = runs(&args.out_dir)?;
-    let old = &runs[args.keep.min(runs.len())..];
-    for directory in old {
+    let old = Vec::from_iter(runs.iter().skip(args.keep).filter(|it| !is_running(it)));
+    for directory in &old {
         if args.dry_run {
             terminal::print(&directory.display().to_string());
             continue;

@@ -5,7 +5,8 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use tribunal_engine::search::guide::{CORPUS_VERSION, Corpus};
-use tribunal_report::directory::{refuse_newer, write_whole};
+use tribunal_histories::file;
+use tribunal_report::directory::refuse_newer;
 
 use crate::cli::Failure;
 
@@ -29,5 +30,8 @@ pub(crate) fn write(path: &Path, corpus: &Corpus) -> Result<(), Failure> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
     }
-    write_whole(path, |out| Ok(serde_json::to_writer(out, corpus)?))
+    // Only a corpus may be replaced.
+    read(path)?;
+    file::write_with(path, |out| Ok(serde_json::to_writer(out, corpus)?))
+        .map_err(Failure::cannot("write", path))
 }

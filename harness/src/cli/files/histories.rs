@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 
 use regex_lite::Regex;
 use tribunal_engine::util::quantity::counted;
+use tribunal_histories::file;
+use tribunal_histories::format::EDN_COMMENT;
 use tribunal_histories::format::decode::Utf8;
 use tribunal_histories::format::{
     self, Alternatives, Control, Hints, LoadError, ReadError, Reading, Rereading,
 };
 use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded};
-use tribunal_report::directory::write_whole;
 use tribunal_report::progress::note;
 
 use super::allowance::Allowance;
@@ -284,7 +285,16 @@ impl HistoryOutput {
 
         match &self.file {
             None => whole(&mut io::stdout())?,
-            Some(path) => write_whole(path, |out| whole(out))?,
+            Some(path) => {
+                let marked = |out: &mut (dyn Write + Send)| {
+                    // EDN has no header, and the next command must be able to tell this file from Jepsen's own.
+                    if (self.format, origin) == (Format::Edn, Format::Edn) {
+                        writeln!(out, "{EDN_COMMENT}{origin}")?;
+                    }
+                    whole(out)
+                };
+                file::write_with(path, marked).map_err(Failure::cannot("write", path))?;
+            }
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ pub(crate) mod corpus;
 pub(crate) mod histories;
 pub(crate) mod input;
 pub(crate) mod keepable;
+pub(crate) mod outputs;
 pub(crate) mod recording;
 pub(crate) mod scratch;
 pub(crate) mod status;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tribunal_engine::search::sweep::Options;
+use tribunal_engine::util::secrets;
 
 pub(crate) const STATUS_FILE: &str = "status.txt";
 
@@ -25,7 +26,7 @@ impl StatusFile {
     }
 
     pub(crate) fn set(&mut self, text: &str) {
-        let _ = fs::write(&self.0, text);
+        let _ = tribunal_histories::file::write(&self.0, &*secrets::hide(text));
     }
 }
 

@@ -15,7 +15,6 @@ use tribunal_histories::{Trace, TraceError};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::scenario::Scenario;
-use tribunal_report::directory::write_text;
 use tribunal_report::exit::Failure;
 use tribunal_report::explain::labelled;
 use tribunal_report::explanation::{Explanation, is_doubtful};
@@ -25,6 +24,8 @@ use tribunal_simulator::runner::runner;
 use tribunal_simulator::scenario;
 use tribunal_simulator::steps::story_of;
 
+use super::outputs;
+use super::scratch::scratch_folder;
 use crate::cli::plan::simulation::shown_name;
 
 /// A trace whose steps were taken again.
@@ -98,7 +99,11 @@ impl<'a> Replay<'a> {
         let Self {
             trace, run, story, ..
         } = self;
-        write_text(page, &html::steps(trace, story, &run.history, &run.verdict))
+        outputs::write(
+            page,
+            outputs::PAGE,
+            &html::steps(trace, story, &run.history, &run.verdict),
+        )
     }
 
     /// Returns an error unless the steps fail in a way that can be shrunk. `path` is the file of the trace.
@@ -136,12 +141,8 @@ pub(crate) fn is_audit(trace: &Trace) -> bool {
 pub(crate) fn in_scratch_folder<T>(
     run: impl FnOnce(PathBuf) -> Result<T, maelstrom::ScriptError>,
 ) -> Result<T, Failure> {
-    let name = format!("tribunal-replay-{}", std::process::id());
-    let folder = std::env::temp_dir().join(name);
-    let result = run(folder.clone());
-    // A leftover folder does no harm.
-    let _ = std::fs::remove_dir_all(folder);
-
+    let scratch = scratch_folder()?;
+    let result = run(scratch.path().join("nodes"));
     result.map_err(|error| match error {
         maelstrom::ScriptError::Start(_) => Failure::unavailable(error),
         _ => Failure::usage(error),

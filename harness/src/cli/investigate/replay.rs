@@ -7,6 +7,7 @@ mod world;
 
 use std::path::PathBuf;
 
+use tribunal_audit::world::changed_parameters;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::conclude::Decision;
 use tribunal_engine::conclude::verdict::Status;
@@ -150,6 +151,12 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             return Err(Failure::usage(why).into());
         }
         recording => recording,
+    };
+    let parameters = &match &recording {
+        Recording::World(folder) if !parameters.is_empty() => {
+            changed_parameters(folder, parameters)?
+        }
+        _ => parameters.to_vec(),
     };
     if !parameters.is_empty() && !matches!(recording, Recording::World(_)) {
         note(

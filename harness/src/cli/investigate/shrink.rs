@@ -22,11 +22,13 @@ use tribunal_report::{Fact, Report};
 use tribunal_simulator::nearest::shorten;
 use tribunal_simulator::shrink::{Shrunk, shrink};
 
+use crate::cli::files::outputs;
 use crate::cli::files::recording::{REGRESSION_FILE, Recording, before_shrinking};
 use crate::cli::files::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
 use crate::cli::judge::check;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, LIMITS, WithHelp};
+use crate::cli::plan::values::job_count;
 use crate::cli::plan::values::seconds;
 use crate::cli::report::publish::{Publisher, show};
 use crate::cli::run::explore::{Watcher, near};
@@ -79,7 +81,7 @@ pub(crate) struct Args {
 
     /// Number of parallel runs of an audit in virtual time [default: one per core]
     #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", help_heading = LIMITS)]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(value_parser = job_count())]
     jobs: Option<u16>,
 
     /// Maximum states of each search
@@ -132,6 +134,7 @@ fn shrink_trace(args: &Args, resolved: &Resolved, path: PathBuf) -> anyhow::Resu
         .output
         .clone()
         .unwrap_or_else(|| path.with_extension("small.jsonl"));
+    outputs::check(&output, outputs::TRACE, [&*path])?;
     let _span = trace.header.seed.map(log::enter_run);
     let name = format!("shrink-{}", trace.header.protocol);
     let mut publisher = Publisher::begin(&args.report, &name, resolved, &[path]);

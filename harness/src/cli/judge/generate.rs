@@ -44,6 +44,9 @@ const HELP: Help = Help {
             Exit codes: 0 written, 74 the file could not be written.",
 };
 
+/// The most clients, and the most keys.
+const COUNT_MAX: i64 = 1_000_000;
+
 /// Generate a history that is known to be valid or invalid
 #[derive(Debug, clap::Args)]
 #[command(with_help = HELP)]
@@ -57,11 +60,11 @@ pub(crate) struct Args {
     ops: u64,
 
     /// Number of concurrent clients
-    #[arg(long, alias = "concurrency", value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, alias = "concurrency", value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=COUNT_MAX))]
     clients: u32,
 
     /// Number of keys. With more than one, every operation names its key
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=COUNT_MAX))]
     keys: u32,
 
     /// Write or insert each value only once, instead of using the numbers from 0 to 4

@@ -188,7 +188,7 @@ pub(crate) fn is_subject(word: &str) -> bool {
 
 /// Returns the command line of this process.
 pub(crate) fn typed() -> String {
-    shell_line(std::env::args_os().skip(1))
+    shell_line(super::secrets::own_arguments())
 }
 
 fn shell_line(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> String {

@@ -8,6 +8,7 @@ pub(crate) mod flag_reference;
 pub(crate) mod help;
 pub(crate) mod pinned;
 pub(crate) mod profile;
+pub(crate) mod secrets;
 pub(crate) mod seeds;
 pub(crate) mod simulation;
 pub(crate) mod tips;

@@ -3,6 +3,7 @@
 //! Before the arguments are parsed, each setting of a profile becomes the default value of the flag with that name or
 //! alias. So the order of precedence is: flag, environment, profile, built-in default. The flags check the values.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::Path;
 
@@ -11,10 +12,12 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 use serde::{Deserialize, Serialize, Serializer};
 use toml::{Spanned, Value};
+use tribunal_engine::util::secrets;
 use tribunal_histories::{SortedMap, SortedSet};
 
 use super::aliases::{names, with_old_variables};
 use super::command_line::CommandLine;
+use super::secrets::conceal_value;
 use crate::cli::Failure;
 
 /// The name of the configuration file, unless the user names another.
@@ -24,20 +27,23 @@ const PROFILE: &str = "default";
 /// The key that names the profile from which a profile inherits.
 const INHERITS: &str = "inherits";
 
-type Keys = SortedMap<String, Spanned<Value>>;
+/// The most profiles that one can inherit from, directly or not.
+const INHERITED_MAX: usize = 100;
+
+type Keys = BTreeMap<String, Spanned<Value>>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
     #[serde(default)]
-    profile: SortedMap<String, Keys>,
+    profile: BTreeMap<String, Keys>,
 }
 
 /// The settings of a profile, including those that it inherits.
 #[derive(Debug, Default)]
 pub(crate) struct Profile {
     name: String,
-    settings: SortedMap<String, Setting>,
+    settings: BTreeMap<String, Setting>,
 }
 
 #[derive(Debug)]
@@ -78,10 +84,13 @@ pub(crate) fn load(file: Option<&Path>, name: Option<&str>) -> Result<Profile, F
 
     let text = std::fs::read_to_string(path).map_err(Failure::cannot("read", path))?;
     let wrong = |why: String| Failure::usage(format!("{}: {why}", path.display()));
-    let file: File = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+    let file = toml::from_str::<File>(&text);
+    let file = file.map_err(|error| wrong(secrets::hide_in_source(&error.to_string())))?;
+    let line_ends = Vec::from_iter(text.match_indices('\n').map(|(at, _)| at));
+
     let mut profile = Profile {
         name: name.unwrap_or(PROFILE).to_owned(),
-        settings: SortedMap::new(),
+        settings: BTreeMap::new(),
     };
     let mut next = Some(profile.name.clone());
     let mut seen = Vec::new();
@@ -98,8 +107,15 @@ pub(crate) fn load(file: Option<&Path>, name: Option<&str>) -> Result<Profile, F
         if seen.contains(&current) {
             return Err(wrong(format!("profile `{current}` inherits from itself")));
         }
+        if seen.len() > INHERITED_MAX {
+            return Err(wrong(format!(
+                "profile `{}` inherits from more than {INHERITED_MAX} others; shorten the chain",
+                profile.name
+            )));
+        }
+
         for (key, value) in keys {
-            let line = text[..value.span().start].matches('\n').count() + 1;
+            let line = 1 + line_ends.partition_point(|end| *end < value.span().start);
             let place = format!("{}, line {line}", path.display());
             let value = as_argument(value.get_ref());
             let wrong = || {
@@ -114,8 +130,8 @@ pub(crate) fn load(file: Option<&Path>, name: Option<&str>) -> Result<Profile, F
                 let setting = profile.settings.entry(key.clone());
                 // The settings of a profile take precedence over inherited ones.
                 let depth = seen.len();
-                setting.or_insert(Setting {
-                    value,
+                setting.or_insert_with(|| Setting {
+                    value: conceal_value(key, &value),
                     place,
                     depth,
                 });
@@ -395,5 +411,10 @@ mod tests {
         assert!(message("[profil]\n", None).contains("unknown field `profil`"));
         let circle = "[profile.a]\ninherits = 'a'\n";
         assert!(message(circle, Some("a")).contains("inherits from itself"));
+
+        let link = |index| format!("[profile.p{index}]\ninherits = 'p{}'\n", index + 1);
+        let chain = String::from_iter((0..=INHERITED_MAX).map(link)) + "[profile.p101]";
+        loaded(&chain, Some("p1")).unwrap();
+        assert!(message(&chain, Some("p0")).contains("more than 100 others"));
     }
 }

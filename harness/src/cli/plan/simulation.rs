@@ -16,6 +16,7 @@ use tribunal_simulator::runner::runner;
 
 use super::help::WORKLOAD;
 use super::values::seconds;
+use super::values::{CLIENTS_MAX, RATE_MAX, key_count};
 use crate::cli::{Failure, OnOff, Resolved, seed};
 
 /// The runtime that drives a cluster.
@@ -115,11 +116,11 @@ pub(crate) struct PlanArgs {
 
     /// Number of clients
     #[arg(long, alias = "concurrency", value_name = "N", default_value = "5")]
-    #[arg(env = "TRIBUNAL_CLIENTS", value_parser = at_least_one)]
+    #[arg(env = "TRIBUNAL_CLIENTS", value_parser = client_count)]
     clients: usize,
 
     /// Number of keys, for workloads that have several
-    #[arg(long, value_name = "N", default_value = "3", env = "TRIBUNAL_KEYS")]
+    #[arg(long, value_name = "N", default_value = "3", env = "TRIBUNAL_KEYS", value_parser = key_count())]
     keys: u32,
 
     #[command(flatten)]
@@ -127,6 +128,7 @@ pub(crate) struct PlanArgs {
 
     /// Operations per second, over all clients
     #[arg(long, value_name = "N", default_value = "100", env = "TRIBUNAL_RATE")]
+    #[arg(value_parser = clap::value_parser!(u32).range(..=i64::from(RATE_MAX)))]
     rate: u32,
 
     /// Stop a run after this many events. Its verdict is unknown
@@ -178,9 +180,10 @@ fn all_or_none(text: &str) -> Result<OnOff, &'static str> {
     }
 }
 
-fn at_least_one(text: &str) -> Result<usize, String> {
+fn client_count(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(0) => Err("must be at least 1".to_owned()),
+        Ok(count) if count > CLIENTS_MAX => Err(format!("must be at most {CLIENTS_MAX}")),
         Ok(count) => Ok(count),
         Err(error) => Err(format!("{error}")),
     }

@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 
 use serde_json::json;
+use tribunal_engine::util::secrets;
+use tribunal_report::progress::note;
 
 use super::panics;
 use crate::cli::{Exit, Failure, MessageFormat, Resolved};
@@ -39,7 +41,10 @@ pub(crate) fn resolved_format(resolved: &Resolved) -> MessageFormat {
 pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
     let exit = print(error);
     if format == MessageFormat::Json && exit != Exit::Valid {
-        let text = format!("{error:#}");
+        let text = match error.downcast_ref::<clap::Error>() {
+            Some(error) => secrets::hide_in_source(&error.to_string()),
+            None => secrets::hide(&format!("{error:#}")).into_owned(),
+        };
         let text = text.trim_start_matches("error: ").trim_end();
         // The lines of `check` have their kind in `tribunal`, and those of other commands in `event`.
         let line =
@@ -53,12 +58,18 @@ pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
 fn print(error: &anyhow::Error) -> Exit {
     if let Some(arguments) = error.downcast_ref::<clap::Error>() {
         // There is nowhere to report that standard error is closed.
-        let _ = arguments.print();
-        return if arguments.use_stderr() {
-            Exit::Usage
-        } else {
-            Exit::Valid
-        };
+        if !arguments.use_stderr() {
+            let _ = arguments.print();
+            return Exit::Valid;
+        }
+
+        // An argument that was not understood may be a secret. Styles would split it from its name.
+        let plain = arguments.render().to_string();
+        match secrets::hide_in_source(&plain) {
+            hidden if hidden == plain => drop(arguments.print()),
+            hidden => note(&hidden),
+        }
+        return Exit::Usage;
     }
 
     let io = error.downcast_ref::<io::Error>();
@@ -67,7 +78,7 @@ fn print(error: &anyhow::Error) -> Exit {
         return Exit::Valid;
     }
 
-    tribunal_report::progress::note(&format!("error: {error:#}"));
+    note(&format!("error: {error:#}"));
     match error.downcast_ref::<Failure>() {
         Some(failure) => failure.exit,
         None if io.is_some() => Exit::Io,

@@ -5,6 +5,8 @@ use std::{panic, thread};
 use tribunal_engine::search::sweep::WORKER;
 use tribunal_report::progress::note;
 
+use crate::cli::plan::command_line;
+
 /// Reports panics from now on. A panic inside a run is a result of the sweep, and is only recorded there.
 pub(crate) fn report() {
     panic::set_hook(Box::new(|info| {
@@ -21,7 +23,6 @@ pub(crate) fn report() {
 }
 
 pub(crate) fn ask_for_report(what: &str) {
-    let command: Vec<_> = std::env::args().collect();
     note(&format!(
         "---- this is a bug in tribunal; please report it ----\n\
          what      {what}\n\
@@ -31,6 +32,6 @@ pub(crate) fn ask_for_report(what: &str) {
         env!("CARGO_PKG_VERSION"),
         std::env::consts::OS,
         std::env::consts::ARCH,
-        command.join(" ")
+        command_line::typed()
     ));
 }

@@ -22,6 +22,7 @@ use tribunal_report::progress::now;
 use tribunal_report::terminal::{Detail, plain, print, print_report};
 use tribunal_report::{Report, junit};
 
+use crate::cli::files::outputs;
 use crate::cli::plan::answer::{MessageFormat, ReportArgs};
 use crate::cli::plan::profile::Resolved;
 
@@ -65,7 +66,7 @@ impl<'a> Publisher<'a> {
             if !keeps_latest {
                 link_latest(&args.out, &path);
             }
-            RunFolder::at(&args.out, path, json!(resolved))
+            RunFolder::at(&args.out, path, &resolved.arguments, json!(resolved))
         });
         Self {
             args,
@@ -222,7 +223,7 @@ pub(crate) fn publish(
         None => ending.junit_xml(report),
     };
     if let Some(file) = &args.junit {
-        kept(write_text(file, &junit));
+        kept(outputs::write(file, outputs::JUNIT, &junit));
     }
     if args.message_format == MessageFormat::Json {
         lines.iter().for_each(|line| print(line));

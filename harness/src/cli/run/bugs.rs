@@ -15,6 +15,7 @@ use super::mutation::{Attempt, WAYS, by_exploration, hunt};
 use crate::cli::files::traces::property_label;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
+use crate::cli::plan::values::job_count;
 use crate::cli::report::publish::{Publisher, test_case};
 use crate::cli::{
     Exit, Failure, MessageFormat, OnOff, Resolved, in_parallel, interrupt, interrupted, jobs,
@@ -62,7 +63,7 @@ pub(crate) struct Args {
     shrink: OnOff,
 
     /// Number of parallel searches [default: one per core]
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = job_count())]
     jobs: Option<u16>,
 
     #[command(flatten)]

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_engine::investigate::regression::Regression;
+use tribunal_engine::util::secrets;
 use tribunal_histories::SortedMap;
 
 use super::audit::AuditPlan;
@@ -124,6 +125,7 @@ impl Job {
         job.needs_virtual_time = entry.script.is_some();
 
         let mut process = Command::new(std::env::current_exe()?);
+        process.envs(secrets::variables());
         process.current_dir(folder_of(entry, file).unwrap_or(".".into()));
         Ok((job, process))
     }

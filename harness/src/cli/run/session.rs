@@ -89,8 +89,7 @@ impl<'a> SweepCommand<'a> {
                 .then(|| new_directory(out, &name))?
         });
         let directory = directory.map_or_else(|| run_directory(out, &name), Ok)?;
-        let folder = RunFolder::at(out, directory, serde_json::to_value(resolved)?)
-            .with_arguments(&resolved.arguments);
+        let folder = RunFolder::at(out, directory, &resolved.arguments, json!(resolved));
         if answer.report.verbose {
             for (flag, set) in &resolved.flags {
                 note(&format!("{flag:<20} {:<24} {}", set.value, set.origin));

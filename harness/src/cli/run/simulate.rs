@@ -14,6 +14,7 @@ use self::export::Exporting;
 use super::session::RUNS;
 use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::plan::simulation::{PlanArgs, described};
+use crate::cli::plan::values::job_count;
 use crate::cli::plan::values::seconds;
 use crate::cli::{AnswerArgs, Exit, Resolved, SeedArgs, SweepCommand, jobs};
 
@@ -61,7 +62,7 @@ pub(crate) struct Args {
     run_timeout: Duration,
 
     /// Number of parallel runs [default: one per core]
-    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = job_count())]
     jobs: Option<u16>,
 
     /// Run every Nth seed twice and compare the runs, alternating between the same and the other runtime (0: never)

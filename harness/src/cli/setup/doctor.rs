@@ -354,11 +354,11 @@ fn run_directory(args: &Args) -> anyhow::Result<String> {
     let out = &args.out;
     let written = || -> io::Result<()> {
         fs::create_dir_all(out)?;
-        let name = format!("doctor-{}", std::process::id());
-        let (draft, file) = (out.join(format!("{name}.tmp")), out.join(name));
-        fs::write(&draft, "a file of `tribunal doctor`\n")?;
-        fs::rename(&draft, &file)?;
-        fs::remove_file(&file)
+        let scratch = tempfile::tempdir_in(out)?;
+        tribunal_histories::file::write(
+            scratch.path().join("doctor"),
+            "a file of `tribunal doctor`\n",
+        )
     };
     written().map_err(|error| {
         let what = format!("cannot write to {}: {error}", out.display());

@@ -9,6 +9,8 @@ use tribunal_engine::util::spelling;
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
 
+use crate::cli::files::outputs;
+use crate::cli::files::scratch::scratch_folder;
 use crate::cli::plan::help::{Help, WithHelp, for_man_pages};
 use crate::cli::{Exit, Failure};
 
@@ -90,9 +92,20 @@ pub(crate) fn run(args: &Args, program: Command) -> anyhow::Result<Exit> {
 }
 
 fn write_man_pages(folder: &Path, program: Command) -> Result<(), Failure> {
-    std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(for_man_pages(program), folder))
-        .map_err(Failure::cannot("write to", folder))?;
+    let scratch = scratch_folder()?;
+    clap_mangen::generate_to(for_man_pages(program), scratch.path())
+        .map_err(Failure::cannot("write to", scratch.path()))?;
+    let pages = scratch.path().read_dir().map_err(Failure::io)?.flatten();
+    let pages = Vec::from_iter(pages.map(|it| (it.path(), folder.join(it.file_name()))));
+
+    for (_, path) in &pages {
+        outputs::check(path, outputs::MAN_PAGE, [])?;
+    }
+    std::fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
+    for (page, path) in &pages {
+        tribunal_histories::file::copy(page, path).map_err(Failure::cannot("write", path))?;
+    }
+
     note(&format!(
         "wrote man pages to the folder {}; `tribunal manual` lists the pages that it can print",
         folder.display()

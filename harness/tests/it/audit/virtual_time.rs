@@ -294,20 +294,6 @@ fn nobody_goes_past_a_cut() {
 
 #[needs(ptrace)]
 #[test]
-fn what_worlds_cannot_run_goes_on_in_real_time() {
-    let place = Place::new();
-    let elsewhere = r#"command = ["sh", "-c", "test $(uname -n) != world && exec \"$@\"", "sh", "#;
-    let file = file::file("", "");
-    let file = file.replacen("command = [", elsewhere, 1);
-    let ended = file::audit(&place, &file, "--faults none --time-limit 1");
-    says(
-        &ended.with(0).out,
-        &["real time (n1 exited before its health check passed"],
-    );
-}
-
-#[needs(ptrace)]
-#[test]
 #[ignore = "slow; ci/nightly.sh runs it"]
 fn an_audit_stays_in_virtual_time_after_a_run_that_stalls() {
     let place = Place::new();

@@ -79,8 +79,8 @@ fn workers_find_the_counterexample_of_one_process() {
     for (index, ended) in workers(&place, &["--bugs RF1"; 2]).into_iter().enumerate() {
         ended.with(1);
         assert_eq!(
-            place.read(&format!("out{index}/explore.jsonl")),
-            place.read("alone/explore.jsonl")
+            place.read(&format!("out{index}/latest/explore.jsonl")),
+            place.read("alone/latest/explore.jsonl")
         );
     }
 }

@@ -113,3 +113,20 @@ fn a_kept_violation_is_not_called_fixed_while_its_property_is_off() {
         .with(2)
         .says("skipped, because it needs the property ");
 }
+
+#[needs(ptrace)]
+#[test]
+fn the_original_run_can_be_read_after_a_fix() {
+    let place = Place::new();
+    let flags = "--faults none --time-limit 1 --seed 0 --shrink-runs 12";
+    file::audit(&place, &file::file("answers-itself", ""), flags).with(1);
+    place.write("subject.toml", file::file("", ""));
+
+    let operations = |run| {
+        place
+            .run(&format!("logs {run} --kind operation"))
+            .with(0)
+            .out
+    };
+    assert!(operations("--original").lines().count() > operations("").lines().count());
+}

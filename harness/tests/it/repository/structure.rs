@@ -63,6 +63,98 @@ fn the_layers_of_audits_use_only_those_below() {
     }
 }
 
+/// The sources that may write, rename or delete files without `tribunal_histories::file`, each with the reason why no
+/// file of the user's can be among them.
+const DIRECT_WRITERS: [(&str, &str); 11] = [
+    ("histories/src/file.rs", "the one way"),
+    (
+        "checkers/exploration/src/levels/",
+        "appends to files with its mark, and deletes only those",
+    ),
+    (
+        "harness/virtual-time/",
+        "the files of a world, and its results in a new folder",
+    ),
+    (
+        "harness/audit/src/",
+        "the logs, disks and images of nodes, in a new run folder or the cache",
+    ),
+    (
+        "harness/simulator/src/testing/asynchronous/",
+        "a simulated disk",
+    ),
+    (
+        "harness/report/src/folder.rs",
+        "appends to the summary that GitHub provides",
+    ),
+    (
+        "harness/src/audit/process.rs",
+        "the link in a test's own folder",
+    ),
+    (
+        "harness/src/cli/files/",
+        "`clean` and the status, in folders that are recognised as runs",
+    ),
+    (
+        "harness/src/cli/run/",
+        "moves and deletes within the new run folder",
+    ),
+    (
+        "harness/src/cli/setup/init/mod.rs",
+        "deletes what it has just created",
+    ),
+    (
+        "harness/src/cli/investigate/replay/trace.rs",
+        "deletes its new folder",
+    ),
+];
+
+/// Returns whether code, outside its comments, has one of these calls.
+fn calls_any(code: &str, calls: &[&str]) -> bool {
+    let mut lines = code.lines().filter(|it| !it.trim_start().starts_with("//"));
+    lines.any(|line| calls.iter().any(|it| line.contains(it)))
+}
+
+#[test]
+fn files_are_written_in_one_way() {
+    let writes = [
+        "fs::write(",
+        "fs::copy(",
+        "File::create(",
+        "File::options(",
+        "OpenOptions::new(",
+    ];
+    let removals = ["fs::rename(", "fs::remove_"];
+
+    for (path, code) in modules::crates(workspace())
+        .iter()
+        .flat_map(|it| modules::sources(it))
+    {
+        let path = path.strip_prefix(workspace()).unwrap().to_str().unwrap();
+        // These rewrite expected outputs, when a test asks for that.
+        if ["cli/plan/flag_reference.rs", "properties/src/sequence.rs"]
+            .iter()
+            .any(|it| path.ends_with(it))
+        {
+            continue;
+        }
+
+        let is_listed = DIRECT_WRITERS.iter().any(|it| path.starts_with(it.0));
+        // The command line writes only the output of its children directly.
+        let may_write =
+            is_listed && !path.starts_with("harness/src/") || path.ends_with("cli/interrupt.rs");
+
+        assert!(
+            may_write || !calls_any(&code, &writes),
+            "{path} writes a file"
+        );
+        assert!(
+            is_listed || !calls_any(&code, &removals),
+            "{path} removes a file"
+        );
+    }
+}
+
 const PLANTED_CYCLE: &str = "app/src: net::a, net::b, net::c, net::d, net::e";
 
 /// Returns a workspace with a nested cycle, in which each edge is written in a different way.

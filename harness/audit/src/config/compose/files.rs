@@ -65,6 +65,7 @@ impl Files {
             folder: folder.to_owned(),
             defaults: BTreeMap::new(),
         });
+        tribunal_engine::util::secrets::note_file(text);
         yaml::parse(&plain(text), start)
     }
 

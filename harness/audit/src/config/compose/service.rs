@@ -56,9 +56,9 @@ fn duration(yaml: &Yaml, key: &str) -> Read<Option<Duration>> {
     let parse = |text: &str| match text {
         "" | "0" => Some(Duration::ZERO),
         _ => tribunal_engine::util::quantity::duration_with_unit(text)
-            .filter(|it| it.as_secs() < 10_000_000),
+            .filter(|it| it.as_millis() <= crate::config::limits::DURATION_MS_MAX.into()),
     };
-    let why = format!("`{key}` must be a duration such as 500ms, 10s or 1m30s");
+    let why = format!("`{key}` must be a duration such as 500ms, 10s or 1m30s, and at most 24h");
     parse(yaml.text(key)?)
         .map(Some)
         .ok_or_else(|| yaml.wrong(why))

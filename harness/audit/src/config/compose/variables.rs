@@ -187,6 +187,7 @@ impl Variables {
     pub(super) fn read(&mut self, path: &Path, is_raw: bool) -> Result<Vec<Assignment>, String> {
         let text = fs::read_to_string(path)
             .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        tribunal_engine::util::secrets::note_file(&text);
         let text = super::plain(&text);
         self.assignments(&text, is_raw).map_err(|(rest, why)| {
             let line = 1 + text[..text.len() - rest].matches('\n').count();

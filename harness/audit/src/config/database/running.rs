@@ -1,17 +1,16 @@
 //! Writes the subject file for `tribunal audit URL`. It has a client and no nodes.
 
 use std::fs;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use tribunal_histories::file;
 use tribunal_report::exit::Failure;
 
 use super::url::{Protocol, Url};
 
-/// The variables that carry the passwords from the URLs on the command line to the clients. They do not begin with
-/// `TRIBUNAL_`, because runs record such variables.
-pub const URL_PASSWORD: &str = "_TRIBUNAL_URL_PASSWORD";
-pub const REPLICA_PASSWORD: &str = "_TRIBUNAL_REPLICA_PASSWORD";
+/// The variables that carry the passwords from the URLs on the command line to the clients.
+pub const URL_PASSWORD: &str = "TRIBUNAL_SECRET_OF_SUBJECT";
+pub const REPLICA_PASSWORD: &str = "TRIBUNAL_SECRET_OF_REPLICA";
 
 const POSTGRES_SQL: &str = r#"
 [sql]
@@ -60,14 +59,7 @@ pub fn write_subject(url: &str, replica: Option<&str>, folder: &Path) -> Result<
         protocol.name(),
         crc32fast::hash(text.as_bytes())
     ));
-    // The clients of another audit may be reading the same file.
-    let replace = || -> io::Result<()> {
-        fs::create_dir_all(folder)?;
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        file.write_all(text.as_bytes())?;
-        file.persist(&path)?;
-        Ok(())
-    };
-    replace().map_err(Failure::cannot("write", &path))?;
+    let written = fs::create_dir_all(folder).and_then(|()| file::write(&path, text));
+    written.map_err(Failure::cannot("write", &path))?;
     Ok(path)
 }

@@ -285,13 +285,6 @@ pub fn split_password(url: &str) -> (String, Option<String>) {
     (public, password)
 }
 
-/// Hides the passwords in a message that quotes a file.
-pub fn hide_passwords(message: &str) -> String {
-    let password =
-        Regex::new(r"(://[^:/@\s]*:)\S*(@)|(password *= *)[^&\n]*").expect("it is valid");
-    password.replace_all(message, "$1$3***$2").into_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -322,14 +315,6 @@ mod tests {
                 (public.to_owned(), password.map(str::to_owned))
             );
         }
-    }
-
-    #[test]
-    fn messages_lose_their_passwords() {
-        assert_eq!(
-            hide_passwords("a://u:p@q@h b://h:1?password=p&c"),
-            "a://u:***@h b://h:1?password=***&c"
-        );
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 use strsim::damerau_levenshtein;
 
+use crate::config::limits::{Expansion, check_placeholder};
 use crate::config::placeholders::{AS, Piece, SEPARATOR, SPREAD, pieces};
 
 /// The words of a pattern.
@@ -29,6 +30,8 @@ pub(super) struct ListForm<'a> {
 impl<'a> ListForm<'a> {
     /// Splits a placeholder into its name and its form.
     pub(super) fn parse(placeholder: &'a str) -> Result<(&'a str, Self), String> {
+        check_placeholder(placeholder)?;
+
         let spread = placeholder.strip_suffix(SPREAD);
         let last = placeholder.rsplit_once(SEPARATOR);
         // A nested list may have a separator too.
@@ -65,10 +68,10 @@ impl<'a> ListForm<'a> {
         &self,
         value: impl Fn(&str) -> Result<String, String>,
     ) -> Result<String, String> {
-        let mut item = String::new();
+        let (mut item, mut expansion) = (String::new(), Expansion::default());
         for token in tokens(self.pattern) {
             match token {
-                Piece::Placeholder(name) => item += &value(name)?,
+                Piece::Placeholder(name) => item += &expansion.add(value(name)?)?,
                 Piece::Literal(" ") if self.is_spread() => item += NEXT_ARGUMENT,
                 // These two count even within a longer word.
                 Piece::Literal(text) => {

@@ -157,6 +157,7 @@ fn check_placeholders(table: &MembershipTable, vars: TemplateVars<'_>) -> Result
             current: None,
             member,
             id,
+            items: 0,
         },
         ..vars
     };

@@ -20,6 +20,7 @@ use std::time::Duration;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound};
 use tribunal_engine::plan::workload::{Entry, System};
 use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::secrets;
 use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
 
@@ -27,11 +28,12 @@ use self::hints::syntax_hint;
 use self::layout::Choices;
 use self::variables::TemplateVars;
 use super::compose::{self, is_compose};
-use super::database::url::hide_passwords;
 use super::error::{ConfigError, Source, Text, wrong};
 use super::events::EventSettings;
 use super::group::Group;
+use super::limits::{check_durations, read_file};
 use super::network_kind::NetworkKind;
+use super::placeholders::replace_placeholders;
 use super::tables::Tables;
 use super::tables::output::OutputProperties;
 use super::tables::test_template::NO_CLIENTS;
@@ -77,6 +79,8 @@ pub struct Settings {
     pub network: NetworkKind,
     /// The file's own parameters, and their values.
     pub parameters: BTreeMap<Text, String>,
+    /// The values that the command line has given to parameters and variables, with references in place of secrets.
+    given: BTreeMap<String, String>,
     /// The hosts of the nodes. Empty if they run on this machine.
     pub(crate) remote_hosts: Vec<RemoteHost>,
     /// The faults that it claims to survive, in addition to those of processes and links.
@@ -94,12 +98,17 @@ pub struct Settings {
     source: Source,
 }
 
+/// Returns the value that `--set` gives to a name.
+fn reveal(name: &str, value: &str) -> Result<String, String> {
+    secrets::reveal(value).map_err(|error| format!("--set {name}: {error}"))
+}
+
 impl Settings {
     /// Reads and validates a subject file, or a Compose file with these `variables`. An error names the line, what is
     /// wrong with it, and what to do.
     pub fn read(path: impl AsRef<Path>, variables: &[(String, String)]) -> Result<Self, Failure> {
         let path = path.as_ref();
-        let text = std::fs::read_to_string(path).map_err(|error| {
+        let text = read_file(path).map_err(|error| {
             let hint = match error.kind() {
                 ErrorKind::NotFound => "; `tribunal init` writes an example",
                 _ => "",
@@ -122,9 +131,17 @@ impl Settings {
         let path = path.as_ref();
         let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         let here = absolute.parent().unwrap_or(Path::new("/"));
+        secrets::note_file(&text);
+
         let mut composed = None;
         let source = if is_compose(path) {
-            let read = compose::read(&text, path, here, variables.iter().cloned().collect())?;
+            let revealed =
+                |(name, value): &(String, String)| Ok((name.clone(), reveal(name, value)?));
+            let variables = variables
+                .iter()
+                .map(revealed)
+                .collect::<Result<_, String>>()?;
+            let read = compose::read(&text, path, here, variables)?;
             std::mem::take(&mut composed.insert(read).source)
         } else {
             Source {
@@ -140,9 +157,10 @@ impl Settings {
                 return source.located(path, (place.unwrap_or(0), why));
             }
             let hint = place.and_then(|place| syntax_hint(&source.text, place));
-            let error = hide_passwords(&error.to_string());
+            let error = secrets::hide_in_source(&error.to_string());
             format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
         })?;
+        check_durations(&source.text).map_err(|error| source.located(path, error))?;
         if composed.is_none() {
             tables
                 .attach_to_database(&source.text)
@@ -187,6 +205,7 @@ impl Settings {
             remote_hosts,
             network: tables.network()?,
             parameters: tables.parameter_texts(),
+            given: BTreeMap::new(),
             survives: tables.survives()?,
             ports,
             workloads: tables.workloads()?,
@@ -277,8 +296,9 @@ impl Settings {
 
     /// Sets a parameter to another value.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        self.given.insert(name.to_owned(), value.to_owned());
         if let Some(parameter) = self.parameters.get_mut(name) {
-            value.clone_into(parameter);
+            *parameter = reveal(name, value)?;
             return Ok(());
         }
         if self.variables.contains_key(name) {
@@ -294,6 +314,39 @@ impl Settings {
         } else {
             format!("{path} has no parameter `{name}`; expected one of: {all}")
         })
+    }
+
+    /// Returns the commands of all programs. Only `{here}` and the parameters are filled in.
+    pub fn commands(&self) -> Vec<Vec<String>> {
+        let fill = |text: &Text| {
+            let filled = replace_placeholders(text.get_ref(), &mut |name| match name {
+                "here" => Ok(self.here.display().to_string()),
+                _ => Ok(self.parameters.get(name).cloned().unwrap_or_default()),
+            });
+            filled.unwrap_or_default()
+        };
+
+        let groups = self.groups.iter().flat_map(Group::versions);
+        let of_nodes = groups.map(|it| it.texts().map(fill).collect());
+        let others = self
+            .tables
+            .commands()
+            .map(|(_, it)| it.get_ref().iter().map(fill).collect());
+        of_nodes.chain(others).collect()
+    }
+
+    /// Returns the values for `--set` that repeat an audit. The file's own secrets stay in the file.
+    pub(crate) fn assignments(&self) -> impl Iterator<Item = String> {
+        let parameters = self
+            .parameters
+            .iter()
+            .map(|(name, value)| (name.get_ref(), value));
+        parameters
+            .chain(&self.variables)
+            .filter_map(|(name, value)| {
+                let public = Some(value).filter(|it| !secrets::has_secret(name, it));
+                Some(format!("{name}={}", self.given.get(name).or(public)?))
+            })
     }
 
     /// Returns a workload, if the client supports it.

@@ -6,6 +6,7 @@ use tribunal_engine::util::quantity;
 use super::Settings;
 use crate::config::claims::register_named;
 use crate::config::error::{ConfigError, Text, ensure, wrong};
+use crate::config::limits::DURATION_MS_MAX;
 use crate::config::spanned::Spanned;
 use crate::config::tables::schedule::{Direction, Names, ScheduleTable, names};
 
@@ -94,5 +95,7 @@ fn target(of: &Spanned<Names>, settings: &Settings) -> Result<Target, ConfigErro
 fn microseconds(time: &Text) -> Result<u64, ConfigError> {
     let parsed = quantity::duration(time.get_ref());
     let duration = parsed.map_err(|error| wrong(time, error.to_string()))?;
-    u64::try_from(duration.as_micros()).map_err(|_| wrong(time, "this duration is too long"))
+    let is_short = duration.as_millis() <= DURATION_MS_MAX.into();
+    ensure(is_short, time, "a time in a schedule must be at most 24h")?;
+    Ok(duration.as_micros() as u64)
 }

@@ -10,6 +10,7 @@ use super::lists::{ADDRESS, HOST, ListForm, NEXT_ARGUMENT, NODE, PORT};
 use crate::config::database::statements::is_of_statement;
 use crate::config::error::{ConfigError, Text};
 use crate::config::group::container::DATA;
+use crate::config::limits::{Expansion, check_items, check_nesting, check_sum};
 use crate::config::placeholders::{
     LITERAL_BRACES, NAMES, Piece, SPREAD, is_node_name, is_of_operation, is_taken, meant, pieces,
     replace_placeholders, split_braced, split_sum,
@@ -30,7 +31,7 @@ pub(crate) struct TemplateVars<'a> {
     pub(crate) members: MemberVars<'a>,
 }
 
-/// The values of the placeholders that `[membership]` adds.
+/// The values of the placeholders that `[membership]` adds, and the size of the lists that are being filled in.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct MemberVars<'a> {
     /// `None` stands for the first members.
@@ -38,6 +39,8 @@ pub(crate) struct MemberVars<'a> {
     /// The node to add or remove, and its entry in the cluster's list.
     pub(crate) member: Option<NodeId>,
     pub(crate) id: Option<&'a str>,
+    /// The number of items of the lists around the placeholder, if there are any.
+    pub(crate) items: usize,
 }
 
 /// The name of the node to add or remove, as in `{host.member}`.
@@ -51,15 +54,20 @@ impl TemplateVars<'_> {
 
     /// Fills in the text of a configuration file, whose own braces need no escaping.
     pub(crate) fn fill_file(&self, text: &str) -> Result<String, String> {
+        check_nesting(text)?;
+
+        let mut expansion = Expansion::default();
         let filled = pieces(text).into_iter().map(|piece| match piece {
             Piece::Literal(text) => Ok(text.to_owned()),
-            Piece::Placeholder(name) => self.value(name),
+            Piece::Placeholder(name) => expansion.add(self.value(name)?),
         });
         filled.collect()
     }
 
     /// Fills in a word of a command. A list that ends in `...` becomes any number of arguments.
     pub(crate) fn fill_word(&self, word: &str) -> Result<Vec<String>, String> {
+        check_nesting(word)?;
+
         match split_braced(word) {
             Some((placeholder, "")) if placeholder.ends_with(SPREAD) => {
                 let (name, form) = ListForm::parse(placeholder)?;
@@ -99,6 +107,7 @@ impl TemplateVars<'_> {
             return self.lookup(name, &form);
         };
 
+        check_sum(name)?;
         let number = |term: &str| {
             term.parse().or_else(|_| {
                 let value = self.value(term)?;
@@ -193,6 +202,7 @@ impl TemplateVars<'_> {
             current,
             member,
             id,
+            ..
         } = self.members;
         let pool = self.settings.member_pool();
         let index = |member| pool.iter().take_while(|it| *it != member).count();
@@ -405,6 +415,14 @@ impl TemplateVars<'_> {
         port: Option<&[&str]>,
         nodes: &[NodeId],
     ) -> Result<String, String> {
+        let items = self.members.items.max(1) * nodes.len();
+        check_items(items)?;
+        let members = MemberVars {
+            items,
+            ..self.members
+        };
+
+        let mut expansion = Expansion::default();
         let item = |&node: &NodeId| {
             let host = self.addresses.hosts[node.index()];
             let number = || {
@@ -416,13 +434,20 @@ impl TemplateVars<'_> {
                 )
             };
             let owner = Some(ProcessOwner::Node(node));
-            form.item(|word| match word {
-                NODE => Ok(node.to_string()),
-                ADDRESS if port.is_some() => Ok(format!("{host}:{}", number()?)),
-                ADDRESS | HOST => Ok(host.to_string()),
-                PORT => Ok(number()?.to_string()),
-                placeholder => Self { owner, ..*self }.value(placeholder),
-            })
+            expansion.add(form.item(|word| {
+                match word {
+                    NODE => Ok(node.to_string()),
+                    ADDRESS if port.is_some() => Ok(format!("{host}:{}", number()?)),
+                    ADDRESS | HOST => Ok(host.to_string()),
+                    PORT => Ok(number()?.to_string()),
+                    placeholder => Self {
+                        owner,
+                        members,
+                        ..*self
+                    }
+                    .value(placeholder),
+                }
+            })?)
         };
         let items: Result<Vec<_>, _> = nodes.iter().map(item).collect();
         Ok(items?.join(&form.separator))

@@ -311,7 +311,7 @@ pub(crate) enum LogFormat {
 
 impl Tables {
     /// Returns every command outside the groups, with its owner.
-    fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
+    pub(crate) fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
         let of_nodes = self
             .faults
             .own

@@ -168,6 +168,7 @@ impl Pool {
         };
 
         let mut variables = environment();
+        variables.extend(tribunal_engine::util::secrets::variables());
         variables.insert("TMPDIR".to_owned(), "/tmp".to_owned());
         // With one processor, Go would run a new goroutine only after a timer of its runtime.
         variables

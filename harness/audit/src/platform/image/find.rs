@@ -325,8 +325,7 @@ impl Finder {
         self.stores.pop();
         if let Some(folder) = folder.as_ref().filter(|_| !id.is_empty()) {
             // Without the link, the image is exported again next time.
-            let _ = fs::remove_file(&link);
-            let _ = std::os::unix::fs::symlink(folder, link);
+            let _ = tribunal_histories::file::link(folder.as_ref(), &link);
         }
         Ok(folder)
     }

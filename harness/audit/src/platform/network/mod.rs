@@ -27,7 +27,7 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, NOWHERE};
 
 use self::addresses::{bind_mount, free_ports, register_host_names, show_own_host_names};
-use self::bypass::{FirstBypass, unproxied_ports};
+use self::bypass::{Bypass, FirstBypass, unproxied_ports};
 use self::firewall::Firewall;
 use self::proxy::PeerConnections;
 use self::switch::Hosts;
@@ -113,6 +113,7 @@ enum Transport {
         bypass: FirstBypass,
         peers: PeerConnections,
         has_cut: bool,
+        processes: Processes,
     },
     Switch {
         hosts: Hosts,
@@ -136,6 +137,7 @@ impl Network {
                 bypass,
                 peers,
                 has_cut: false,
+                processes: setup.processes.clone(),
             },
         })
     }
@@ -262,6 +264,24 @@ impl Network {
         }
     }
 
+    /// Looks for a connection that bypasses the current partition, before that ends. The proxies look too, but on a busy
+    /// machine a short partition may be over before they have had their turn.
+    fn look_for_bypass(&self) {
+        let Transport::Proxy {
+            bypass, processes, ..
+        } = &self.transport
+        else {
+            return;
+        };
+        let cuts = self.relay.carrier().conditions.borrow().cuts.now.clone();
+        if !cuts.is_empty()
+            && bypass.get().is_none()
+            && let Some(found) = Bypass::find(processes, &cuts)
+        {
+            bypass.get_or_init(|| found);
+        }
+    }
+
     /// Describes a connection that bypassed a partition, if one was found. `ports` has the names of the ports.
     pub(crate) fn bypass(&self, ports: &[String]) -> Option<String> {
         let Transport::Proxy {
@@ -287,6 +307,7 @@ impl Network {
 impl Cut for Network {
     fn cut(&mut self, grudge: &Grudge) {
         self.note_effects();
+        self.look_for_bypass();
         Cut::cut(&mut self.relay, grudge);
 
         match &mut self.transport {

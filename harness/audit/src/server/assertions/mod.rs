@@ -188,5 +188,5 @@ pub(super) fn store(folder: &Path, assertions: &Assertions) -> io::Result<()> {
         return Ok(());
     }
     fs::create_dir_all(folder)?;
-    fs::write(folder.join(RESULTS), serde_json::to_vec(assertions)?)
+    tribunal_histories::file::write(folder.join(RESULTS), serde_json::to_vec(assertions)?)
 }

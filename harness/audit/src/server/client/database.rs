@@ -91,7 +91,10 @@ impl Unsupported {
         if all.is_empty() {
             return Ok(());
         }
-        let written = fs::write(folder.join(Self::FILE), serde_json::json!(all).to_string());
+        let written = tribunal_histories::file::write(
+            folder.join(Self::FILE),
+            serde_json::json!(all).to_string(),
+        );
         written.map_err(|error| {
             super::error::SetupError::Permanent(format!("cannot write {}: {error}", Self::FILE))
         })

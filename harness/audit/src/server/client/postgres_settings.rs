@@ -1,8 +1,10 @@
 //! Applies the settings of libpq that the driver lacks, or refuses them. See "Parameter Key Words", "Environment
 //! Variables" and "SSL Support" in PostgreSQL's manual.
 
+use sqlx::postgres::PgConnectOptions;
+
 use super::option_file::{in_home, variable};
-use crate::config::database::url::Url;
+use crate::config::database::url::{Url, decode};
 
 /// The value of `sslrootcert` for the system's CAs.
 pub(super) const SYSTEM_ROOTS: &str = "system";
@@ -61,6 +63,21 @@ pub(super) fn complete(url: &mut Url, is_attached: bool) -> Result<(), String> {
             .filter(|it| is_attached && it.exists())
             .map(|it| it.display().to_string())
     };
+
+    // The server would take the user's name too, but the driver would look for no database in ~/.pgpass.
+    if url.database.is_empty() && url.parameter("dbname").is_none() {
+        let user = url
+            .parameter("user")
+            .or(Some(decode(&url.user)).filter(|it| !it.is_empty()));
+        let user = || {
+            user.unwrap_or_else(|| {
+                PgConnectOptions::new_without_pgpass()
+                    .get_username()
+                    .to_owned()
+            })
+        };
+        url.set_parameter("dbname", &variable("PGDATABASE").unwrap_or_else(user));
+    }
 
     for (parameter, name, allowed) in RESTRICTED {
         let given = url

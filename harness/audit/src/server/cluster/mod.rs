@@ -21,6 +21,7 @@ mod recovery;
 mod sabotage;
 mod system;
 mod triggers;
+mod vacancy;
 mod workload;
 
 use std::time::Instant;
@@ -56,6 +57,7 @@ impl Cluster {
     /// Prepares the cluster of a seed. Apart from the network, nothing runs yet.
     fn new(plan: &Plan, seed: u64) -> Result<Self, String> {
         let mut run = RunContext::new(plan, seed)?;
+        vacancy::check(&run)?;
         Ok(Self {
             last_poll: Instant::now(),
             nodes: Nodes::new(&mut run)?,

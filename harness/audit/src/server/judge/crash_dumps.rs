@@ -1,7 +1,6 @@
 //! Dumps the [copies of crashed nodes](crate::server::crash_copies), and compares their committed entries with each
 //! other and with the dumps from the end of the run.
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -145,7 +144,7 @@ impl Judge<'_> {
             let dump = &dumps[usize::from(origin.source.expect("each event has its dump"))];
             sentences.push(dump.quote(origin.line));
             // Without the file, the report still has the line.
-            let _ = fs::write(self.folder.join(dump.file_name()), &dump.text);
+            let _ = tribunal_histories::file::write(self.folder.join(dump.file_name()), &dump.text);
         }
 
         sentences.extend(group.map(|name| format!("The entries are in group {}.", shown(name))));

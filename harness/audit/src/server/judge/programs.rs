@@ -116,6 +116,9 @@ impl Programs<'_> {
         start.folder = ".".into();
         start
             .environment
+            .extend(tribunal_engine::util::secrets::variables());
+        start
+            .environment
             .insert("PGHOSTADDR".to_owned(), String::new());
         Ok(start)
     }

@@ -2,7 +2,6 @@
 //!
 //! Both write a file of events for each node, such as `n1.events.jsonl`, which `tribunal check` can read too.
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -135,7 +134,7 @@ impl Judge<'_> {
         let mut files = Vec::new();
         for (node, dump) in &dumps {
             let path = self.folder.join(format!("{node}.events.jsonl"));
-            fs::write(&path, dump)
+            tribunal_histories::file::write(&path, dump)
                 .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
             files.push((*node, path));
         }

@@ -38,7 +38,7 @@ pub(super) fn run(
     }
     let scratch = scratch_folder()?;
     let (path, out) = (scratch.path().join(file::NAME), scratch.path().join("out"));
-    fs::write(&path, text)?;
+    tribunal_histories::file::write(&path, text)?;
 
     let (mut job, mut process) = Job::of_entry(entry, destination, resolved)?;
     job.answer = AnswerArgs {

@@ -12,7 +12,7 @@ use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Trace;
-use tribunal_report::directory::kept;
+use tribunal_report::directory::{kept, new_directory};
 use tribunal_report::explanation::is_doubtful;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
@@ -202,11 +202,10 @@ fn other_backend(args: &Args, resolved: &Resolved, trace: &Trace) -> Option<Repl
         _ if !resolved.is_typed("runtime") || is_audit(trace) => None,
         Runtime::Plain => None,
         Runtime::Madsim => Some(ReplayBackend::Madsim),
-        Runtime::Live => Some(ReplayBackend::Live(
-            args.report
-                .out
-                .join(format!("replay-{}", std::process::id())),
-        )),
+        Runtime::Live => Some(ReplayBackend::Live(new_directory(
+            &args.report.out,
+            "replay-processes",
+        )?)),
     }
 }
 

@@ -81,7 +81,8 @@ fn of_world<'a>(
     report.add_hints(&judged.run.evidence.error_lines);
     if let Some(copy) = kept_in.map(|kept_in| kept_in.join(WORLD_FILE)) {
         kept(
-            std::fs::copy(folder.join(WORLD_FILE), &copy).map_err(Failure::cannot("write", &copy)),
+            tribunal_histories::file::copy(&folder.join(WORLD_FILE), &copy)
+                .map_err(Failure::cannot("write", &copy)),
         );
     }
     report

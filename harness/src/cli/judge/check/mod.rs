@@ -20,8 +20,6 @@ mod texts;
 mod timeline;
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -30,13 +28,14 @@ use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_histories::protocol_events::Protocol;
 use tribunal_histories::{EqualTimes, History, Process};
-use tribunal_report::directory::{kept, write_text};
+use tribunal_report::directory::kept;
 use tribunal_report::pages::picture::cycle::Cycles;
 use tribunal_report::pages::picture::{self, JudgedHistory};
 use tribunal_report::progress::{note, now};
 use tribunal_report::terminal::print;
 use tribunal_report::{Fact, Report, escape, junit, pages};
 
+use crate::cli::files::outputs;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::report::publish::{Publisher, show, test_case};
 use crate::cli::{Exit, Failure, MessageFormat, Resolved, interrupt, interrupted};
@@ -89,9 +88,6 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
 
     check_flags(args)?;
     interrupt::listen()?;
-    let file = args.evidence.as_ref().filter(|path| !is_stdout(path));
-    let evidence = file.map(|path| File::create(path).map_err(Failure::cannot("write", path)));
-    let evidence = evidence.transpose()?;
     let mut publisher = Publisher::begin(
         &args.report,
         &format!("check-{}", args.model),
@@ -102,7 +98,6 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let mut checker = Checker {
         args,
         publisher,
-        evidence,
         evidence_lines: Vec::new(),
         failures: 0,
     };
@@ -178,9 +173,7 @@ impl Span {
 struct Checker<'a> {
     args: &'a Args,
     publisher: Publisher<'a>,
-    /// The file of `--evidence`. It is closed if it cannot be written.
-    evidence: Option<File>,
-    /// The lines for `--evidence -`, which follow the report.
+    /// The lines for `--evidence`, which follow the report.
     evidence_lines: Vec<String>,
     /// The number of invalid files so far.
     failures: usize,
@@ -233,15 +226,8 @@ impl Checker<'_> {
             print(&line());
         }
 
-        if args.evidence.as_deref().is_some_and(is_stdout) {
+        if args.evidence.is_some() {
             self.evidence_lines.push(line());
-        } else if let Some(file) = &mut self.evidence {
-            let written = writeln!(file, "{}", line());
-            if kept(written.map_err(|error| format!("cannot write the evidence: {error}")))
-                .is_none()
-            {
-                self.evidence = None;
-            }
         }
     }
 
@@ -301,7 +287,7 @@ impl Checker<'_> {
         if is_shown {
             show(&args.report, &report);
         }
-        self.evidence_lines.iter().for_each(|line| print(line));
+        kept(write_evidence(args, &self.evidence_lines));
         if args.report.message_format == MessageFormat::Json && !args.follow {
             print(&json::summary(ended, exit));
         }
@@ -361,7 +347,7 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failur
             request: checked.request.clone(),
             verdict,
         });
-        write_text(page, &escape::text(&picture))?;
+        outputs::write(page, outputs::PAGE, &escape::text(&picture))?;
         links.push(Fact::new("page", page.display()));
     }
 
@@ -381,11 +367,20 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failur
     } else {
         cycles.svg().into_string()
     };
-    write_text(file, &escape::text(&picture))?;
+    outputs::write(file, outputs::CYCLE, &escape::text(&picture))?;
     links.push(Fact::new("cycle", file.display()));
     Ok(links)
 }
 
-fn is_stdout(path: &Path) -> bool {
-    path.as_os_str() == "-"
+/// Writes the lines for `--evidence`.
+fn write_evidence(args: &Args, lines: &[String]) -> Result<(), Failure> {
+    match &args.evidence {
+        Some(path) if path.as_os_str() == "-" => lines.iter().for_each(|line| print(line)),
+        Some(path) => {
+            let text = String::from_iter(lines.iter().map(|line| format!("{line}\n")));
+            outputs::write(path, outputs::EVIDENCE, &text)?;
+        }
+        None => {}
+    }
+    Ok(())
 }

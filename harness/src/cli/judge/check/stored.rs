@@ -143,7 +143,7 @@ impl StoredCheck {
             };
             let copy = folder.join(&name);
             let copied = fs::create_dir_all(copy.parent().unwrap_or(folder))
-                .and_then(|()| fs::copy(&file, &copy));
+                .and_then(|()| tribunal_histories::file::copy(file, &copy));
             copied.map_err(Failure::cannot("write", &copy))?;
             *file = name;
         }

@@ -11,7 +11,9 @@ use tribunal_audit::maelstrom::{
     Config, Distribution, EXAM_TIME, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology,
     WorldSetup,
 };
-use tribunal_audit::world::{InVirtualTime, InnerRun, as_search, in_virtual_time, limit_jobs};
+use tribunal_audit::world::{
+    InVirtualTime, InnerRun, Unfit, as_search, in_virtual_time, limit_jobs,
+};
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
@@ -26,6 +28,7 @@ use super::{
 use crate::cli::parallel::audit_jobs;
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::seconds;
+use crate::cli::plan::values::{RATE_MAX, job_count};
 use crate::cli::{
     AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, interrupted,
 };
@@ -180,7 +183,7 @@ pub(crate) struct Args {
     node_timeout: Duration,
 
     /// Number of parallel runs [default: one per core; 1 in real time]
-    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = job_count())]
     pub(crate) jobs: Option<u16>,
 
     /// Run every Nth seed twice and compare the runs (0: never)
@@ -272,7 +275,7 @@ impl Args {
     }
 
     /// Chooses virtual or real time for a program with timers. In virtual time, also returns the worlds for its
-    /// runs. It is real time if the first run in a world has no result.
+    /// runs. It is real time if the first run meets a limit of the simulation.
     fn without_steps(
         &self,
         serialized: &Json,
@@ -285,13 +288,14 @@ impl Args {
         }
         let worlds = self.worlds(serialized, directory)?;
         let seed = self.seeds.range(self.default_seeds(&clock))?.start;
-        Ok(match worlds[0].try_out(seed, &interrupted) {
+        Ok(match worlds[0].try_out(seed, true, &interrupted) {
             Ok(run) => {
                 session.add_time(run.took);
                 worlds[0].keep(run);
                 (clock, Some(worlds))
             }
-            Err(why) => (Clock::Real(why), None),
+            Err(Unfit::Limit(why)) => (Clock::Real(why.lines().take(1).collect()), None),
+            Err(Unfit::Mistake(why)) => return Err(Failure::unavailable(why)),
         })
     }
 
@@ -332,7 +336,7 @@ impl Args {
             .to_owned()
     }
 
-    fn command(&self) -> Vec<String> {
+    pub(crate) fn command(&self) -> Vec<String> {
         // The name is that of a file, and not of a program in the search path.
         let file = |bin: &String| {
             if bin.contains('/') {
@@ -486,8 +490,8 @@ impl Args {
 /// Parses a number of operations per second, which may be a fraction.
 pub(super) fn rate(text: &str) -> Result<f64, String> {
     let rate = text.parse().ok();
-    let rate = rate.filter(|rate| (1e-3..=f64::from(u32::MAX)).contains(rate));
-    rate.ok_or_else(|| format!("expected a number from 0.001 to {}", u32::MAX))
+    let rate = rate.filter(|rate| (1e-3..=f64::from(RATE_MAX)).contains(rate));
+    rate.ok_or_else(|| format!("expected a number from 0.001 to {RATE_MAX}"))
 }
 
 #[cfg(test)]

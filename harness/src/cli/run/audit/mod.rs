@@ -18,7 +18,7 @@ use self::clock::Clock;
 pub(crate) use self::plan::AuditPlan;
 use crate::cli::plan::command_line::is_subject;
 use crate::cli::plan::help::{Help, WORKLOAD, WithHelp};
-use crate::cli::plan::values::seconds;
+use crate::cli::plan::values::{CLIENTS_MAX, key_count, seconds};
 
 const HELP: Help = Help {
     examples: &[
@@ -120,7 +120,7 @@ pub(crate) struct LoadArgs {
 
     /// Number of keys, for workloads that use several
     #[arg(long, alias = "key-count", value_name = "N")]
-    #[arg(default_value = "3", env = "TRIBUNAL_KEYS")]
+    #[arg(default_value = "3", env = "TRIBUNAL_KEYS", value_parser = key_count())]
     keys: u32,
 
     #[command(flatten)]
@@ -192,10 +192,16 @@ pub(crate) enum Clients {
     PerNode(usize),
 }
 
+const CLIENTS_PER_NODE_MAX: usize = 100;
+
 fn clients(text: &str) -> Result<Clients, String> {
     let per_node = text.strip_suffix('n');
     match per_node.unwrap_or(text).parse() {
         Ok(0) => Err("at least one client is needed".to_owned()),
+        Ok(count) if per_node.is_some() && count > CLIENTS_PER_NODE_MAX => {
+            Err(format!("must be at most {CLIENTS_PER_NODE_MAX}n"))
+        }
+        Ok(count) if count > CLIENTS_MAX => Err(format!("must be at most {CLIENTS_MAX}")),
         Ok(count) if per_node.is_some() => Ok(Clients::PerNode(count)),
         Ok(count) => Ok(Clients::Total(count)),
         Err(_) => Err("expected a number such as 6, or 2n for two clients per node".to_owned()),

@@ -14,6 +14,7 @@ use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::command::{of_trace, program};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{ShardSummary, this_build};
+use tribunal_histories::file::Mark;
 use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
 use tribunal_report::summary::reason;
@@ -27,6 +28,7 @@ use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, FindingResult, PartResult};
 use super::sums;
+use crate::cli::files::outputs;
 use crate::cli::{Exit, Failure};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
@@ -80,6 +82,20 @@ pub(super) struct Merged {
     regressions: Vec<Standing>,
 }
 
+/// The reason for reading a campaign, which decides what becomes of shards whose programs have changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// They count as missing.
+    Run,
+    /// Their failures are shown, but the campaign cannot pass.
+    Report,
+}
+
+const MERGED: Mark = Mark {
+    name: "a merged campaign",
+    forms: &[("{\n  \"missing\": [", "\"totals\": ")],
+};
+
 /// Returns the length of a failure's trace. If there is no trace, failures are compared by their first seed.
 fn length(found: &FindingResult) -> (usize, u64) {
     let trace = found.trace.as_ref();
@@ -89,7 +105,11 @@ fn length(found: &FindingResult) -> (usize, u64) {
 
 impl Merged {
     /// Reads and combines the files that exist.
-    pub(super) fn read(plan: &ShardPlan, directory: &Path) -> Result<Self, Failure> {
+    pub(super) fn read(
+        plan: &ShardPlan,
+        directory: &Path,
+        purpose: Purpose,
+    ) -> Result<Self, Failure> {
         let mut merged = Self {
             shards: plan.shards,
             has_workers: has_worker_jobs(directory),
@@ -116,6 +136,18 @@ impl Merged {
                     "the subject file has changed since some shards ran, so they count as missing";
                 merged.unknown.insert(why.to_owned());
                 continue;
+            }
+
+            let mut parts = result.parts.iter();
+            if let Some(file) = parts.find_map(|it| it.programs.changed(purpose == Purpose::Run)) {
+                merged.unknown.insert(format!(
+                    "{} has changed since some shards ran; `campaign run` repeats them",
+                    file.display()
+                ));
+                if purpose == Purpose::Run {
+                    merged.missing.insert(shard);
+                    continue;
+                }
             }
 
             builds.push((shard, result.build));
@@ -507,7 +539,9 @@ impl Merged {
             let folder = directory.join("failures").join(name);
             if let Some(trace) = &shortest.trace {
                 fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder))?;
-                write_text(&folder.join("trace.jsonl"), trace)?;
+                let path = folder.join("trace.jsonl");
+                outputs::check(&path, outputs::TRACE, [])?;
+                write_text(&path, trace)?;
             }
             if let Some(regression) = &shortest.regression {
                 regression.write(&folder)?;
@@ -518,7 +552,9 @@ impl Merged {
 
     /// Writes `merged.json`, and the files of the failures.
     pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
-        write_json(&directory.join("merged.json"), self)?;
+        let path = directory.join("merged.json");
+        outputs::check(&path, MERGED, [])?;
+        write_json(&path, self)?;
         self.write_failures(directory)
     }
 }

@@ -12,6 +12,7 @@ mod limits;
 mod merged;
 mod numbers;
 mod plan;
+mod programs;
 mod schedulers;
 mod shard;
 mod sums;
@@ -27,12 +28,13 @@ use tribunal_report::terminal::{Detail, print, print_report};
 
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
+use crate::cli::plan::values::job_count;
 use crate::cli::report::publish::Publisher;
 use crate::cli::run::explore;
 use crate::cli::{
     Exit, Failure, MessageFormat, Resolved, in_parallel, interrupt, unless_interrupted,
 };
-use merged::Merged;
+use merged::{Merged, Purpose};
 use numbers::{Numbers, numbers};
 use plan::ShardPlan;
 
@@ -115,7 +117,7 @@ enum CampaignCommand {
         shards: Option<Numbers>,
         /// Number of parallel shards. Each uses as many cores as its command does. With one for each shard of a divided search,
         /// they run as workers
-        #[arg(short, long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u16).range(1..))]
+        #[arg(short, long, value_name = "N", default_value = "1", value_parser = job_count())]
         jobs: u16,
         #[command(flatten)]
         report: ReportArgs,
@@ -167,7 +169,7 @@ struct ShardArgs {
 
 fn read(directory: &Path) -> Result<(ShardPlan, Merged), Failure> {
     let plan = ShardPlan::read(directory)?;
-    let merged = Merged::read(&plan, directory)?;
+    let merged = Merged::read(&plan, directory, Purpose::Report)?;
     Ok((plan, merged))
 }
 
@@ -188,8 +190,13 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             jobs,
             report,
         } => {
-            let (plan, Merged { mut missing, .. }) = read(directory)?;
+            let plan = ShardPlan::read(directory)?;
+            let mut missing = Merged::read(&plan, directory, Purpose::Run)?.missing;
             missing.retain(|shard| shards.as_ref().is_none_or(|only| only.contains(shard)));
+            if !missing.is_empty() {
+                plan.check_runnable()?;
+            }
+
             let is_whole = shards.is_none() && !missing.is_empty();
             let all_ran = run_shards(
                 &plan,
@@ -201,7 +208,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
                 resolved,
             )?;
 
-            let merged = Merged::read(&plan, directory)?;
+            let merged = Merged::read(&plan, directory, Purpose::Run)?;
             let exit = unless_interrupted(if all_ran {
                 merged.exit()
             } else {
@@ -262,6 +269,7 @@ fn run_shard(
             plan.shards
         )
     } else {
+        plan.check_runnable()?;
         interrupt::listen()?;
         let directory = &schedulers::enter_project(&plan, directory)?;
         return shard::run(&plan, directory, shard, peers, resolved).map(|()| Exit::Valid);

@@ -5,10 +5,12 @@ use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tribunal_audit::server::Settings;
 use tribunal_engine::util::command::program;
+use tribunal_engine::util::secrets;
 use tribunal_histories::Digest;
-use tribunal_report::directory::write_json;
+use tribunal_report::directory::{refuse_newer, write_json};
 
 use crate::cli::plan::pinned::{PROFILE_FLAGS, Pinned};
 use crate::cli::plan::seeds::seeds;
@@ -209,20 +211,31 @@ impl ShardPlan {
         }
     }
 
-    /// Reads the plan in a directory. A plan of another version of the program cannot be run.
+    /// Reads the plan in a directory.
     pub(super) fn read(directory: &Path) -> Result<Self, Failure> {
         let path = directory.join(FILE);
+        refuse_newer::<VERSION>(&path)?;
+
         let text = fs::read_to_string(&path).map_err(Failure::cannot("read", &path))?;
-        let wrong = |why: String| Failure::usage(format!("{}: {why}", path.display()));
-        let plan: Self = serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+        serde_json::from_str(&text)
+            .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
+    }
+
+    /// Checks that this program can run shards of the plan.
+    pub(super) fn check_runnable(&self) -> Result<(), Failure> {
         let current = env!("CARGO_PKG_VERSION");
-        if (plan.version, &*plan.tool_version) != (VERSION, current) {
-            return Err(wrong(format!(
+        if self.tool_version != current {
+            return Err(Failure::usage(format!(
                 "the plan was made by tribunal {}, whose seeds may give different runs than in {current}; use that version, or make a new plan",
-                plan.tool_version
+                self.tool_version
             )));
         }
-        Ok(plan)
+
+        for cell in &self.cells {
+            let texts = json!([cell.arguments, cell.defaults]).to_string();
+            secrets::variables_in(&texts).map_err(Failure::usage)?;
+        }
+        Ok(())
     }
 
     pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
@@ -232,9 +245,10 @@ impl ShardPlan {
             "slurm.sh",
             "kubernetes.yaml",
             "github.yml",
+            "project.txt",
         ]
         .map(|name| directory.join(name));
-        if let Some(path) = paths.iter().find(|path| path.exists()) {
+        if let Some(path) = paths.iter().find(|path| path.symlink_metadata().is_ok()) {
             let path = path.display();
             let why = format!("{path} already exists; choose another directory");
             return Err(Failure::usage(why));

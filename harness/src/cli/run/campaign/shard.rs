@@ -11,11 +11,13 @@ use serde_json::Value as Json;
 use tribunal_checkers::Answer;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::stored::Version;
+use tribunal_engine::util::secrets;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::Digest;
-use tribunal_report::directory::{refuse_newer, write_whole};
+use tribunal_report::directory::refuse_newer;
 
 use super::plan::{SeedlessCommand, ShardPlan};
+use super::programs::Programs;
 use crate::cli::files::corpus;
 use crate::cli::files::keepable::Keepable;
 use crate::cli::plan::pinned::remove_variables;
@@ -47,6 +49,8 @@ pub(super) struct PartResult {
     /// The digest of its subject file. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) subject: Option<Digest>,
+    #[serde(default, skip_serializing_if = "Programs::is_empty")]
+    pub(super) programs: Programs,
     pub(super) exit: i32,
     /// What the command printed.
     pub(super) text: String,
@@ -208,9 +212,9 @@ pub(super) fn run(
         parts,
     };
 
-    let draft = work.path().join("result.json");
-    write_whole(&draft, |out| Ok(serde_json::to_writer(out, &result)?))?;
-    fs::rename(&draft, &file).map_err(Failure::cannot("write", &file))?;
+    let written =
+        tribunal_histories::file::write_with(&file, |out| Ok(serde_json::to_writer(out, &result)?));
+    written.map_err(Failure::cannot("write", &file))?;
     Ok(())
 }
 
@@ -284,6 +288,7 @@ impl Part<'_> {
         let cell = &self.cell;
         let [out, learned, subtotal] = [OUT, LEARNED, SUBTOTAL].map(|it| work.join(it));
         let mut process = Command::new(std::env::current_exe()?);
+        process.envs(secrets::variables());
         if let Some(defaults) = &cell.defaults {
             remove_variables(&mut process, &command());
             // A job has all its flags already.
@@ -292,7 +297,7 @@ impl Part<'_> {
             }
         }
 
-        let subject = cell.subject_digest();
+        let (subject, mut programs) = (cell.subject_digest(), Programs::of(cell));
         let ended = interrupt::output(process.args(arguments).stdin(Stdio::null()), work)?;
         if interrupt::interrupted() {
             return Err(interrupt::failure().into());
@@ -309,6 +314,7 @@ impl Part<'_> {
             return Err(Failure::unavailable(why).into());
         }
 
+        programs.add_opened(&out.join("latest/nodes"));
         let (conclusion, findings) = read_verdict(&out.join("latest"))?;
         let share = cell.is_divided.then(|| out.join("latest").join(SHARD_FILE));
         // A worker whose search was broken off leaves no result, so that its job is repeated.
@@ -330,6 +336,7 @@ impl Part<'_> {
             cell: self.number,
             seeds: self.seeds.clone(),
             subject,
+            programs,
             exit,
             text: String::from_utf8_lossy(&ended.stdout).into_owned(),
             conclusion,

@@ -23,6 +23,7 @@ use super::watch::Watcher;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, LIMITS, WithHelp};
 use crate::cli::plan::simulation;
+use crate::cli::plan::values::job_count;
 use crate::cli::plan::values::{named, seconds};
 use crate::cli::{Failure, MessageFormat, planted_bugs, seed};
 
@@ -197,7 +198,7 @@ pub(crate) struct Args {
 
     /// Number of threads. With one, a breadth-first search finds a shortest counterexample
     #[arg(short, long, alias = "threads", value_name = "N", default_value = "1")]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..), help_heading = LIMITS)]
+    #[arg(value_parser = job_count(), help_heading = LIMITS)]
     pub(super) jobs: u16,
 
     #[command(flatten)]
@@ -207,7 +208,7 @@ pub(crate) struct Args {
     pub(crate) report: ReportArgs,
 
     /// Also write the trace of a counterexample to this file, with an HTML page beside it if the name ends in .jsonl
-    /// [default: explore.jsonl in --out-dir]
+    /// [default: explore.jsonl in the run folder]
     #[arg(short, long, value_name = "FILE")]
     pub(super) output: Option<PathBuf>,
 }

@@ -47,10 +47,6 @@ const RECOMMENDED_TIME: Duration = Duration::from_secs(600);
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let mut args = args.clone();
-    // The default of `--output` does not follow the environment or a profile, because scripts expect the file there.
-    if args.output.is_none() && resolved.is_typed("out-dir") {
-        args.output = Some(args.report.out.join("explore.jsonl"));
-    }
     if args.protocol == maelstrom::SUBJECT {
         return program::run(&args, resolved);
     }

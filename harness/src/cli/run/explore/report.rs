@@ -26,7 +26,8 @@ use crate::cli::plan::command_line::CommandLine;
 use crate::cli::report::publish::Publisher;
 use crate::cli::{Exit, Failure, Resolved, interrupted, unless_interrupted};
 
-const DEFAULT_OUTPUT: &str = "target/tribunal/explore.jsonl";
+/// The file in the run folder with the trace of the last counterexample, unless `--output` names another.
+const TRACE_FILE: &str = "explore.jsonl";
 
 pub(super) enum Violation<'a> {
     /// The counterexample of a search, and remarks on it.
@@ -112,7 +113,7 @@ impl<'a> Reporter<'a> {
     ) -> Report<'r> {
         if let Some(last) = violations.last() {
             let mut failures: Vec<_> = violations.iter().map(|it| self.store(it)).collect();
-            let files = last.copy_to(self.output());
+            let files = self.copy(last);
             failures[violations.len() - 1].more_links.extend(files);
 
             let mut report = Report::of_failure(&self.title, failures.remove(0));
@@ -140,14 +141,14 @@ impl<'a> Reporter<'a> {
     pub(super) fn store_doubtful(&self, trace: &Trace) -> Result<Vec<Fact>, Failure> {
         let mut trace = trace.clone();
         trace.end.verdict = Answer::Unknown.name().into();
-        Ok(Violation::of_trace(&trace, Vec::new())?.copy_to(self.output()))
+        Ok(self.copy(&Violation::of_trace(&trace, Vec::new())?))
     }
 
-    fn output(&self) -> &Path {
-        self.args
-            .output
-            .as_deref()
-            .unwrap_or(Path::new(DEFAULT_OUTPUT))
+    /// Writes a violation to `--output`, or to the run folder. Returns the files that were written.
+    fn copy(&self, violation: &Violation<'_>) -> Vec<Fact> {
+        let default = || Some(self.publisher.path()?.join(TRACE_FILE));
+        let output = self.args.output.clone().or_else(default);
+        output.map_or_else(Vec::new, |it| violation.copy_to(&it))
     }
 
     /// Explains a violation, and stores it in the run folder.

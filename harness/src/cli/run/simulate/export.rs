@@ -85,9 +85,9 @@ impl<'a> Exporting<'a> {
 
         let run = self.folder_of(seed);
         fs::create_dir_all(&run)?;
-        files
-            .iter()
-            .try_for_each(|(node, text)| fs::write(run.join(format!("{node}.jsonl")), text))
+        files.iter().try_for_each(|(node, text)| {
+            tribunal_histories::file::write(run.join(format!("{node}.jsonl")), text)
+        })
     }
 }
 

@@ -18,8 +18,10 @@ use tribunal_report::Report;
 use tribunal_report::progress::Progress;
 use tribunal_report::terminal::print;
 
+use crate::cli::files::outputs;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
+use crate::cli::plan::values::job_count;
 use crate::cli::report::publish::Publisher;
 use crate::cli::{
     Exit, Failure, MessageFormat, Resolved, interrupt, interrupted, jobs, planted_bugs,
@@ -78,7 +80,7 @@ pub(crate) struct Args {
     bugs: Vec<String>,
 
     /// Number of parallel trials [default: one per core]
-    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = job_count())]
     jobs: Option<u16>,
 
     /// Write a chart to this file, as SVG
@@ -154,8 +156,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if let Some(path) = &args.plot {
         let nothing =
             || Failure::usage("there is nothing to plot; measure anti-entropy or fan-out");
-        std::fs::write(path, plot::svg(&rows).ok_or_else(nothing)?)
-            .map_err(Failure::cannot("write", path))?;
+        outputs::write(path, outputs::PLOT, &plot::svg(&rows).ok_or_else(nothing)?)?;
         report.add_link("plot", path.display());
     }
 

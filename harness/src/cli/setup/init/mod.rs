@@ -1,11 +1,10 @@
 //! `tribunal init`: writes a small project whose audit passes. Its files are the templates in this folder.
 
 use std::fs;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tribunal_engine::util::command::quoted;
+use tribunal_histories::file;
 use tribunal_report::terminal::print;
 
 use crate::cli::plan::help::{Help, WithHelp};
@@ -310,12 +309,19 @@ impl Scaffold {
     }
 }
 
-/// Writes a file, and makes a script executable.
-fn write(path: &Path, text: &str) -> io::Result<()> {
-    let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
-    let mut options = fs::File::options();
-    let mut file = options.write(true).create_new(true).mode(mode).open(path)?;
-    file.write_all(text.as_bytes())
+/// Creates all files, or none.
+fn write_all(files: &[(PathBuf, String)]) -> Result<(), Failure> {
+    for (index, (path, text)) in files.iter().enumerate() {
+        let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
+        if let Err(error) = folder.and_then(|()| file::create(path, text.as_bytes())) {
+            // Otherwise they would stop the next attempt. The first error is the one to report.
+            files[..index]
+                .iter()
+                .for_each(|it| _ = fs::remove_file(&it.0));
+            return Err(Failure::cannot("write", path)(error));
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
@@ -325,11 +331,13 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         .find(|scaffold| scaffold.language == language);
     let scaffold = scaffold.expect("the parser accepts only these languages");
 
+    let mut text = format!("Wrote {}:\n", scaffold.system.description);
     let mut files = Vec::new();
     for (name, template) in scaffold.files.iter().chain(scaffold.system.files) {
         let path = directory.join(name);
         if path.symlink_metadata().is_err() {
-            files.push((name, template));
+            files.push((path, scaffold.fill(template)));
+            text += &format!("  {name}\n");
         } else if !["README.md", ".gitignore"].contains(name) {
             // The project works without those two, so the user's own are kept.
             return Err(Failure::usage(format!(
@@ -339,15 +347,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             .into());
         }
     }
-
-    let mut text = format!("Wrote {}:\n", scaffold.system.description);
-    for (name, template) in files {
-        let path = directory.join(name);
-        let folder = path.parent().unwrap_or(directory);
-        fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
-        write(&path, &scaffold.fill(template)).map_err(Failure::cannot("write", &path))?;
-        text += &format!("  {name}\n");
-    }
+    write_all(&files)?;
 
     text += "\nNext:\n";
     if directory.as_os_str() != "." {

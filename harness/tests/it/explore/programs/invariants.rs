@@ -54,7 +54,7 @@ fn a_program_that_stores_is_crashed_and_its_failure_can_be_kept() {
     ));
     assert!(
         place
-            .read("target/tribunal/explore.html")
+            .read("target/tribunal/latest/explore.html")
             .contains("writes = 0")
     );
 

@@ -127,7 +127,9 @@ fn an_expired_lease_depends_on_clocks() {
     explore(&place, &format!("{flags} 1"), "lease")
         .with(2)
         .says("depends on clocks");
-    place.run("replay target/tribunal/explore.jsonl").with(2);
+    place
+        .run("replay target/tribunal/latest/explore.jsonl")
+        .with(2);
 }
 
 #[needs(python3, ptrace)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::util::secrets;
 use tribunal_histories::NodeId;
 
 use super::RunContext;
@@ -37,11 +38,17 @@ impl RunContext {
         environment: &'t BTreeMap<String, Text>,
         log: &str,
     ) -> Result<ProgramStart, String> {
-        let fill = |text: &Text| self.vars(owner).fill(text.get_ref());
+        let reveal = |text: &String| secrets::reveal(text).map_err(|error| error.to_string());
+        let fill = |text: &Text| reveal(&self.vars(owner).fill(text.get_ref())?);
         let variables = environment.iter();
         let variables = variables.map(|(name, text)| Ok((name.clone(), fill(text)?)));
         Ok(ProgramStart {
-            command: self.vars(owner).fill_command(command)?,
+            command: self
+                .vars(owner)
+                .fill_command(command)?
+                .iter()
+                .map(reveal)
+                .collect::<Result<_, _>>()?,
             environment: variables.collect::<Result<_, String>>()?,
             owner,
             processes: self.processes.clone(),
@@ -76,6 +83,7 @@ impl RunContext {
         ]
         .concat();
         start.environment.clone_from(&self.plan.settings.variables);
+        start.environment.extend(secrets::variables());
 
         let settings = &self.plan.settings;
         if settings.tables.client.get_ref().url.is_some() {

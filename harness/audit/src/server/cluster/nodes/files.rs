@@ -10,6 +10,7 @@ use std::{fs, io};
 use tribunal_histories::NodeId;
 
 use super::Nodes;
+use crate::node_files::folder_name;
 use crate::platform::disk::DiskOrder;
 use crate::server::cluster::context::RunContext;
 
@@ -29,7 +30,7 @@ impl Nodes {
         for (path, text) in &self.files[&node] {
             let folder = match text {
                 // The folder of a run is moved later.
-                Some(_) => PathBuf::from_iter(path.iter().map(|_| "..")).join(texts_folder(node)),
+                Some(_) => PathBuf::from_iter(path.iter().map(|_| "..")).join(folder_name(node)),
                 None => run.plan.settings.here.clone(),
             };
             create(&run.data_dir(node).join(path), |link| {
@@ -44,7 +45,7 @@ impl Nodes {
     pub(super) fn refresh_files(&mut self, run: &RunContext, node: NodeId) -> Result<(), String> {
         let files = run.vars(None).files_of(node).map_err(|(_, why)| why)?;
         let written = self.files.entry(node).or_default();
-        let folder = run.folder.join(texts_folder(node));
+        let folder = run.folder.join(folder_name(node));
 
         for (path, text) in files.iter().filter(|it| !written.contains(it)) {
             if let Some(text) = text {
@@ -54,10 +55,6 @@ impl Nodes {
         *written = files;
         Ok(())
     }
-}
-
-fn texts_folder(node: NodeId) -> String {
-    format!("{node}.files")
 }
 
 /// Creates the folders above a path, and then calls `make` with it.

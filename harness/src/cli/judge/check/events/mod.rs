@@ -18,15 +18,15 @@ use tribunal_engine::judge::obligation::{Cause, Counts, EventSource, Need, Oblig
 use tribunal_engine::judge::{Judged, log_diagram};
 use tribunal_histories::History;
 use tribunal_histories::protocol_events::Protocol;
-use tribunal_report::directory::{kept, write_text};
+use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::summary::events;
-use tribunal_report::terminal::print;
 use tribunal_report::{Checked, Fact, Report, junit, pages};
 
 use self::reading::Reading;
 use super::options::Args;
 use super::stored::{DECIDING_FLAGS, StoredCheck};
+use crate::cli::files::outputs;
 use crate::cli::report::publish::Publisher;
 use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted};
 
@@ -115,7 +115,11 @@ fn publish(
         .map(|(rule, _)| Checked::of(rule.property))
         .collect();
     if let Some(page) = &args.html {
-        write_text(page, &pages::html::render(&report, &publisher.extra))?;
+        outputs::write(
+            page,
+            outputs::PAGE,
+            &pages::html::render(&report, &publisher.extra),
+        )?;
         report.add_link("page", page.display());
     }
 
@@ -129,11 +133,7 @@ fn publish(
     };
     let exit = publisher.finish(report, exit);
 
-    match &args.evidence {
-        Some(path) if path.as_os_str() == "-" => print(&line),
-        Some(path) => write_text(path, &format!("{line}\n"))?,
-        None => {}
-    }
+    kept(super::write_evidence(args, &[line]));
     Ok(exit)
 }
 

@@ -1,16 +1,10 @@
 //! The flags of an audit of a database that is already running.
 
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use tribunal_audit::server::{
-    NetworkKind, REPLICA_PASSWORD, Settings, URL_PASSWORD, is_connection_string, is_url,
-    split_password, write_subject,
-};
+use tribunal_audit::server::{NetworkKind, Settings, is_connection_string, is_url, write_subject};
 use tribunal_checkers::transactions::level::{Isolation, Precedence, RequiredLevels};
-use tribunal_report::progress::note;
 
 use super::Args;
 use crate::cli::Failure;
@@ -30,78 +24,28 @@ pub(super) fn is_main_workload(settings: &Settings, name: &str) -> bool {
     name == settings.workloads[0].name || name == "txn-rw-register"
 }
 
-/// If the URL of an audit has a password, starts this program again with the password in a variable. After that, nothing
-/// that prints or stores the command line can reveal it.
-pub(crate) fn hide_passwords(arguments: &[OsString]) -> Result<(), Failure> {
-    let has_word = |word: &str| arguments.iter().any(|it| it == word);
-    let begins_with_url = arguments
-        .iter()
-        .take(3)
-        .any(|it| is_url(&it.to_string_lossy()) || is_connection_string(&it.to_string_lossy()));
-    // The arguments of a Maelstrom program are its own.
-    if !(has_word("audit") || begins_with_url) || has_word("maelstrom") {
+/// Refuses an audit of a connection string, such as `host=db password=abcd`, without quoting it.
+pub(crate) fn refuse_connection_strings(arguments: &[OsString]) -> Result<(), Failure> {
+    let words = Vec::from_iter(arguments.iter().map(|it| it.to_string_lossy()));
+    let has = |name: &str| words.iter().any(|it| it == name);
+    let is_audit = has("audit") || words.iter().take(3).any(|it| is_connection_string(it));
+    if !is_audit || has("maelstrom") {
         return Ok(());
     }
 
-    let mut public = arguments.to_vec();
-    let mut passwords = Vec::new();
-    for (index, argument) in arguments.iter().enumerate().skip(1) {
-        let text = argument.to_string_lossy();
-        // Also after a misspelled flag, because the error would quote it.
-        let flag = text
-            .split_inclusive('=')
-            .next()
-            .filter(|it| it.starts_with("--"))
-            .unwrap_or_default();
-        let url = &text[flag.len()..];
-        let is_parameter = [flag, &arguments[index - 1].to_string_lossy()]
-            .iter()
-            .any(|it| it.starts_with("--") && !it.starts_with("--replica"));
-        if is_connection_string(url)
-            && (!is_parameter || url.contains(' ') && !has_word("--set") && flag.is_empty())
-            && !Path::new(url).exists()
-        {
+    for pair in words.windows(2) {
+        let (previous, word) = (&*pair[0], &*pair[1]);
+        let text = word.strip_prefix("--replica=").unwrap_or(word);
+        let is_value = previous.starts_with("--") && previous != "--replica";
+        let is_parameter =
+            ["--set", "--grid"].contains(&previous) || is_value && !text.contains(' ');
+        if !is_parameter && is_connection_string(text) && !Path::new(text).exists() {
             return Err(Failure::usage(
                 "connection strings are not supported; write a URL, such as postgres://USER@HOST:PORT/DATABASE",
             ));
         }
-
-        if is_url(url)
-            && let (url, Some(password)) = split_password(url)
-        {
-            let is_replica = flag == "--replica=" || arguments[index - 1] == "--replica";
-            passwords.push((
-                if is_replica {
-                    REPLICA_PASSWORD
-                } else {
-                    URL_PASSWORD
-                },
-                password,
-            ));
-            public[index] = format!("{flag}{url}").into();
-        }
     }
-    if passwords.is_empty() {
-        return Ok(());
-    }
-
-    if has_word("campaign") {
-        note(
-            "note: a campaign does not store the URL's password; give it to the shards in a variable such as PGPASSWORD",
-        );
-    }
-
-    let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program)
-            .arg0(&public[0])
-            .args(&public[1..])
-            .envs(passwords)
-            .exec(),
-        Err(error) => error,
-    };
-    Err(Failure::unavailable(format!(
-        "cannot hide the URL's password ({error}); pass it in a variable such as PGPASSWORD"
-    )))
+    Ok(())
 }
 
 impl Args {

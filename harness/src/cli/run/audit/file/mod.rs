@@ -19,9 +19,10 @@ use tribunal_audit::server::{EvidenceSource, NODES_MAX, NetworkKind, SqlIsolatio
 use tribunal_engine::util::quantity;
 
 #[cfg(target_os = "linux")]
-pub(crate) use self::database::hide_passwords;
+pub(crate) use self::database::refuse_connection_strings;
 use super::{COMMON_FLAGS, LoadArgs, Nodes, VIRTUAL_TIME_ALIASES, nodes};
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
+use crate::cli::plan::values::job_count;
 use crate::cli::plan::values::seconds;
 use crate::cli::{AnswerArgs, Resolved, SeedArgs};
 
@@ -196,7 +197,7 @@ pub(crate) struct Args {
     /// Number of parallel runs in virtual time [default: one per core]
     ///
     /// Runs in real time are not isolated from each other, so they always run one at a time.
-    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = job_count())]
     pub(crate) jobs: Option<u16>,
 
     #[command(flatten)]

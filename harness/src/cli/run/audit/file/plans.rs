@@ -17,7 +17,7 @@ use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::plan::workload;
 use tribunal_engine::util::quantity::counted;
-use tribunal_engine::util::spelling;
+use tribunal_engine::util::{secrets, spelling};
 use tribunal_report::progress::note;
 
 use super::{Args, database};
@@ -60,14 +60,19 @@ fn unused(option: &str, why: &str) -> Omission {
 }
 
 impl Args {
-    pub(super) fn audit(&self) -> anyhow::Result<Audit> {
+    /// Reads the subject, and sets its parameters.
+    fn settings(&self) -> Result<Settings, Failure> {
         let (path, preset) = self.subject()?;
         let mut settings = Settings::read(&path, &self.set)?;
         let given = self.set.iter().map(|(name, value)| (&**name, &**value));
         for (name, value) in preset.into_iter().chain(given) {
             settings.set(name, value).map_err(Failure::usage)?;
         }
+        Ok(settings)
+    }
 
+    pub(super) fn audit(&self) -> anyhow::Result<Audit> {
+        let mut settings = self.settings()?;
         if let Some(hosts) = settings.other_machines().filter(|_| self.virtual_time) {
             let why = format!(
                 "nodes on remote hosts ({hosts}) cannot run in virtual time; remove `--virtual-time`"
@@ -94,6 +99,13 @@ impl Args {
             faults: self.faults(&settings)?,
             settings: Arc::new(settings),
         })
+    }
+
+    /// Returns the commands of the subject's programs, as far as they are known before a run, and its images.
+    pub(crate) fn commands(&self) -> Vec<Vec<String>> {
+        let of_subject = self.settings().map(|it| it.commands());
+        let images = self.image.iter().map(|it| vec![String::new(), it.clone()]);
+        of_subject.into_iter().flatten().chain(images).collect()
     }
 
     /// Refuses what cannot be combined with images.
@@ -566,7 +578,12 @@ impl Args {
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters
             .filter(|(_, value)| !value.is_empty())
-            .map(|(name, value)| format!(", {name} {value}"));
+            .map(|(name, value)| {
+                format!(
+                    ", {name} {}",
+                    secrets::hide_in_value(&name.to_string(), value)
+                )
+            });
         format!(
             "{} ({}{}), {}{}, workload {}{}, {}, {clock}",
             plans[0].settings.name,

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 use tribunal_audit::server::{IMPLICIT_PROPERTIES, InRealTime, Plan, inside};
-use tribunal_audit::world::{FirstRun, InnerRun, as_search, in_virtual_time, limit_jobs};
+use tribunal_audit::world::{FirstRun, InnerRun, Unfit, as_search, in_virtual_time, limit_jobs};
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::{Subject, erased};
+use tribunal_engine::util::secrets;
 use tribunal_report::Fact;
 use tribunal_report::directory::run_directory;
 use tribunal_report::folder::RunFolder;
@@ -21,6 +22,7 @@ use tribunal_report::progress::{Progress, note, now};
 use super::Args;
 use super::plans::Audit;
 use crate::cli::files::corpus;
+use crate::cli::files::recording::{WORLD_FILE, read_json, subfolders};
 use crate::cli::files::scratch::scratch_folder;
 use crate::cli::parallel::audit_jobs;
 use crate::cli::run::audit::NODES;
@@ -43,6 +45,26 @@ const SLOW_WORLD: Duration = Duration::from_secs(30);
 struct FirstWorld {
     directory: PathBuf,
     run: FirstRun,
+}
+
+/// Moves the logs of a first run out of its `directory`, because the audit starts again in real time. It goes on even if
+/// that fails.
+fn keep_logs(directory: &Path) {
+    let mut logs = directory.with_file_name(FAILED_WORLD);
+    let is_world = |folder: &PathBuf| read_json(&folder.join(WORLD_FILE))["program"].is_string();
+    if !logs.is_symlink() && subfolders(&logs).iter().any(is_world) {
+        let _ = std::fs::remove_dir_all(&logs);
+    }
+
+    if logs.symlink_metadata().is_err() && std::fs::rename(directory.join(NODES), &logs).is_ok() {
+        let _ = std::fs::remove_dir_all(directory);
+    } else {
+        logs = directory.join(NODES);
+    }
+    note(&format!(
+        "note: switching to real time; the logs from virtual time are in {}",
+        logs.display()
+    ));
 }
 
 impl Args {
@@ -81,7 +103,7 @@ impl Args {
             .unwrap_or_default();
         let mut first = None;
         if clock == Clock::Virtual && !self.virtual_time {
-            match self.first_world(serialized, &audit, &corpus, &name)? {
+            match self.first_world(serialized, &audit, &corpus, &name, resolved)? {
                 Ok(run) => first = Some(run),
                 Err(why) => clock = Clock::Real(why),
             }
@@ -119,7 +141,7 @@ impl Args {
                 if self.is_search(&clock) && !self.seeds.names_seeds() {
                     options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
                 }
-                if run.has_script_error() && self.is_search(&clock) {
+                if run.is_hopeless() && self.is_search(&clock) {
                     options.until = Some(Answer::Unknown);
                 }
                 worlds[0].keep(run);
@@ -140,11 +162,11 @@ impl Args {
         session.run(&erased(&plans), &what, &self.seeds, &options)
     }
 
-    /// Returns the subject file without its passwords. A Compose file is left out, because it may have other secrets.
+    /// Returns the subject file without its secrets. A Compose file is left out, because it is only a part of its subject.
     fn text_for_page(&self) -> Option<String> {
         self.file.extension().filter(|it| *it == "toml")?;
         let text = std::fs::read_to_string(&self.file).ok()?;
-        Some(tribunal_audit::server::hide_passwords(&text))
+        Some(secrets::hide_in_source(&text))
     }
 
     /// Records whether any failure is accepted. The audit itself reports a file that cannot be read.
@@ -233,6 +255,7 @@ impl Args {
         audit: &Audit,
         corpus: &Corpus,
         name: &str,
+        resolved: &Resolved,
     ) -> anyhow::Result<Result<FirstWorld, String>> {
         let clock = Clock::Virtual;
         let seed = self.sweep(audit, corpus, &clock)?.seeds.start;
@@ -268,12 +291,14 @@ impl Args {
         };
 
         // `tribunal serve` lists the audit from now on.
-        let listed = RunFolder::at(&self.answer.out, directory.clone(), Default::default());
-        let tried = if has_clients && !has_containers && !audit.settings.has_fixed_ports() {
-            worlds[0].try_out(seed, &stop)
-        } else {
-            worlds[0].try_start(seed, &stop)
-        };
+        let listed = RunFolder::at(
+            &self.answer.out,
+            directory.clone(),
+            &resolved.arguments,
+            Default::default(),
+        );
+        let needs_successes = has_clients && !has_containers && !audit.settings.has_fixed_ports();
+        let tried = worlds[0].try_out(seed, needs_successes, &stop);
         drop(listed);
         progress.borrow().finish();
 
@@ -282,19 +307,12 @@ impl Args {
                 Some(why) => return Err(Failure::unavailable(why).into()),
                 None => Ok(FirstWorld { directory, run }),
             },
-            Err(why) if has_containers => return Err(Failure::unavailable(why).into()),
-            Err(why) => {
-                // The audit goes on even if the logs cannot be kept, or the folder cannot be removed.
-                let logs = directory.with_file_name(FAILED_WORLD);
-                let _ = std::fs::remove_dir_all(&logs);
-                if std::fs::rename(&folder, &logs).is_ok() {
-                    note(&format!(
-                        "note: switching to real time; the logs from virtual time are in {}",
-                        logs.display()
-                    ));
-                }
-                let _ = std::fs::remove_dir_all(directory);
+            Err(Unfit::Limit(why)) if !has_containers => {
+                keep_logs(&directory);
                 Err(why.lines().next().unwrap_or_default().to_owned())
+            }
+            Err(Unfit::Limit(why) | Unfit::Mistake(why)) => {
+                return Err(Failure::unavailable(why).into());
             }
         })
     }

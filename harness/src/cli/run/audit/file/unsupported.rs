@@ -8,6 +8,10 @@ use crate::cli::{Exit, Failure, Resolved};
 const WHY: &str = "audits of servers need Linux; use a container or a virtual machine";
 
 impl super::Args {
+    pub(crate) fn commands(&self) -> Vec<Vec<String>> {
+        Vec::new()
+    }
+
     pub(crate) fn run(&self, _: &Json, _: &Resolved) -> anyhow::Result<Exit> {
         Err(Failure::unavailable(WHY).into())
     }
