@@ -2,6 +2,7 @@
 //!
 //! `matrix` and `passes` cut across the commands: they test that no fault is ignored, and that no pass is unearned.
 //! `safety` tests that no command harms the machine or reveals a secret.
+//! `stored` tests that stored files, seeds and command lines keep their meaning.
 
 mod audit;
 mod campaign;
@@ -17,4 +18,5 @@ mod repository;
 #[cfg(target_os = "linux")]
 mod safety;
 mod simulate;
+mod stored;
 mod support;
