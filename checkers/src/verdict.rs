@@ -1,10 +1,17 @@
 //! Verdicts: the answer of a checker, with its evidence. Answers are ordered: `Valid < Unknown < Invalid`.
 
+mod incident;
+mod stored;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use serde::{Deserialize, Serialize};
+use tribunal_histories::protocol_events::diagram::LogDiagram;
 use tribunal_histories::{NodeId, Value};
 
+pub use self::incident::{Incident, Quote};
+use self::stored::Stored;
+pub use self::stored::deserialize_parts;
 use crate::isolation::{Isolation, Level};
 
 /// The three possible answers, worst last. After a limit or a panic, or if nothing was checked, the answer is never
@@ -267,6 +274,7 @@ pub struct Method {
 
 /// What a checker found, with everything that a report needs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "Stored")]
 pub struct Verdict {
     /// The name of the checker.
     pub checker: String,
@@ -277,10 +285,19 @@ pub struct Verdict {
     /// How much work it is based on.
     pub statistics: Statistics,
     /// Which methods decided, if there are several.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub methods: Vec<Method>,
+    /// A text that tells this violation from others of its property.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signature: Option<String>,
+    /// The operations, keys and log lines that a violation in the nodes' output is about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub incident: Option<Box<Incident>>,
+    /// The nodes' logs at a violation that protocol events have shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub logs: Option<Box<LogDiagram>>,
     /// The verdicts that were merged into this one.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Self>,
 }
 
@@ -293,6 +310,9 @@ impl Verdict {
             sentences,
             statistics: Statistics::default(),
             methods: Vec::new(),
+            signature: None,
+            incident: None,
+            logs: None,
             parts: Vec::new(),
         }
     }
@@ -327,6 +347,26 @@ impl Verdict {
     #[must_use]
     pub fn with_statistics(self, statistics: Statistics) -> Self {
         Self { statistics, ..self }
+    }
+
+    /// Sets the signature, unless the verdict has one.
+    #[must_use]
+    pub fn with_signature(mut self, signature: &str) -> Self {
+        self.signature.get_or_insert_with(|| signature.to_owned());
+        self
+    }
+
+    /// Sets the incident.
+    #[must_use]
+    pub fn with_incident(self, incident: Incident) -> Self {
+        let incident = Some(Box::new(incident));
+        Self { incident, ..self }
+    }
+
+    /// Returns the nodes' logs of this verdict, or of the first part that has any.
+    pub fn log_diagram(&self) -> Option<&LogDiagram> {
+        let own = self.logs.as_deref();
+        own.or_else(|| self.parts.iter().find_map(Self::log_diagram))
     }
 
     /// Returns an undecided verdict.

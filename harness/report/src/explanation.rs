@@ -6,7 +6,6 @@ use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::investigate::finding::{Finding, Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::judge::level::STALE_READ;
-use tribunal_engine::judge::signature_of;
 use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
 use tribunal_engine::util::command;
@@ -102,7 +101,7 @@ impl<'a> Explanation<'a> {
         let violated =
             Some(summary.headline.violated.clone()).filter(|violated| !violated.is_empty());
         let property = tribunal_engine::judge::violated_by_verdict(decisive(verdict));
-        let logs = tribunal_engine::judge::log_diagram(verdict).map(NodeLogs::from);
+        let logs = verdict.log_diagram().cloned().map(NodeLogs::from);
         Self {
             id: "failure".to_owned(),
             property: property.to_owned(),
@@ -298,7 +297,7 @@ fn needs_no_fault(finding: &Finding) -> bool {
 /// Returns advice for a system that may promise less than was checked.
 fn level_advice(finding: &Finding) -> Vec<&'static str> {
     let mut advice = Vec::new();
-    let may_be_lag = signature_of(decisive(&finding.verdict)) == Some(STALE_READ);
+    let may_be_lag = decisive(&finding.verdict).signature.as_deref() == Some(STALE_READ);
     if may_be_lag && finding.subject.weaker_level.is_none() && needs_no_fault(finding) {
         advice.push("This needs no fault. If reads may be stale, use `--level stale-reads`, or begin the subject file with `level = \"stale-reads\"`. That still finds lost writes and diverging replicas.");
     }

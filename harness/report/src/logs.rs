@@ -9,8 +9,8 @@
 
 mod of_story;
 
-use tribunal_checkers::properties::events::{Cell, LogDiagram, Row};
 use tribunal_histories::protocol_events::Protocol;
+use tribunal_histories::protocol_events::diagram::{Cell, LogDiagram, Row};
 
 use crate::escape;
 

@@ -15,6 +15,7 @@
 //! `docs/reference/protocol-events.md` defines the format, and when each event must be reported.
 
 mod ballots;
+pub mod diagram;
 mod fields;
 mod names;
 mod parse;

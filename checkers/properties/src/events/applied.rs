@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::protocol_events::{Payload, Protocol};
 use tribunal_histories::{ByNode, NodeId, NodeSet};
 
 use super::context::{Checked, Context, Origin, Position, Problem, Witness, forget_below};
 use super::coverage::SkippedCheck;
 use super::cursor::{Cursor, Predecessor};
-use super::diagram::Cell;
 use super::rules::TOTAL_ORDER;
 use crate::{DiagnosticOnly, PropertyInfo, paxos, raft, zab};
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tribunal_histories::protocol_events::diagram::LogDiagram;
 use tribunal_histories::protocol_events::{NodeNames, Protocol, ProtocolEvent};
 use tribunal_histories::{Digest, NODES_MAX, NodeId, NodeSet, fingerprint, one_line};
 
 use super::context::{Checked, Context, Origin, Position, Problem};
 use super::coverage::{EventCoverage, SkippedCheck};
-use super::diagram::LogDiagram;
 use super::family::{Action, Family, action_of};
 use super::node_coverage::NodeTally;
 use super::rules::rules;

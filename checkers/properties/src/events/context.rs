@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::protocol_events::{BallotOrder, EventLine, NodeNames};
 use tribunal_histories::{NodeId, NodeSet, Zxid};
 
 use super::coverage::{Counters, SkippedCheck};
-use super::diagram::Cell;
 use super::scopes::Scopes;
 use crate::{DiagnosticOnly, PropertyInfo};
 

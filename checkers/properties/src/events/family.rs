@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_histories::protocol_events::diagram::{Cell, LogDiagram, Row};
 use tribunal_histories::protocol_events::{
     PaxosEvent, Payload, Protocol, ProtocolEvent, RaftEvent, ZabEvent,
 };
@@ -10,7 +11,6 @@ use tribunal_histories::{NodeId, NodeSet, Zxid};
 use super::applied::Applied;
 use super::bookkeeping::Bookkeeping;
 use super::context::{Checked, Context, Origin, Position, Problem, position};
-use super::diagram::{Cell, LogDiagram, Row};
 use super::paxos::Paxos;
 use super::raft::Raft;
 use super::zab::Zab;

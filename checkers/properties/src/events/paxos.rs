@@ -6,12 +6,12 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, VecDeque};
 
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::protocol_events::{Ballot, PaxosEvent, Payload};
 use tribunal_histories::{ByNode, NodeId, NodeSet, Role};
 
 use super::context::{Checked, Context, Origin, Problem, Witness, forget_below, position};
 use super::coverage::SkippedCheck;
-use super::diagram::Cell;
 use crate::DiagnosticOnly;
 use crate::paxos::{agreement, learn_only_chosen, one_value_per_ballot, promise_kept, shows_safe};
 

@@ -33,6 +33,7 @@ use crate::output::{file_name, shown, without_colours};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct JudgedEvents {
     /// The verdicts on a violation or an error. Empty if all is well.
+    #[serde(deserialize_with = "tribunal_checkers::verdict::deserialize_parts")]
     parts: Vec<Verdict>,
     violated: String,
     coverage: Option<EventCoverage>,

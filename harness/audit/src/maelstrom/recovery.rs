@@ -10,8 +10,8 @@ use std::mem;
 use std::time::Duration;
 
 use tribunal_checkers::properties::events::ReplicaPosition;
+use tribunal_checkers::verdict::Incident;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::plan::generator::{Call, Context, Generator, scripted, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
@@ -293,7 +293,7 @@ impl<'a> Exam<'a> {
                 at_us: stall.work.worked_us.unwrap_or_default(),
                 ..Incident::default()
             };
-            result.verdicts.push(incident.attach_to(verdict));
+            result.verdicts.push(verdict.with_incident(incident));
         }
 
         let is_stopped = *self.driver.end() == End::Stopped;

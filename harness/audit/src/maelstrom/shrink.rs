@@ -11,7 +11,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::investigate::delta::{DeltaDebugging, groups};
 use tribunal_engine::judge::anomaly::Anomaly;
 use tribunal_engine::judge::level::convergence;
-use tribunal_engine::judge::{LIVENESS, signature_of, takes_time};
+use tribunal_engine::judge::{LIVENESS, takes_time};
 use tribunal_engine::subject::shrinking::Budget;
 use tribunal_histories::Trace;
 use tribunal_simulator::shrink::Shrunk;
@@ -161,7 +161,11 @@ impl DeltaDebugging for AuditShrinker<'_> {
             .parts
             .iter()
             .any(|part| matches!(Anomaly::of(&history, part), Some(Anomaly::Duplicate { .. })));
-        let stalls = world.recovery.verdicts.iter().filter_map(signature_of);
+        let stalls = world
+            .recovery
+            .verdicts
+            .iter()
+            .filter_map(|it| it.signature.as_deref());
         let symptoms = Symptoms {
             stall: stalls.min().map(str::to_owned),
             is_duplicate,

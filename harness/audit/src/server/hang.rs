@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::Incident;
+use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::judge::evidence::Evidence;
-use tribunal_engine::judge::incident::Incident;
-use tribunal_engine::judge::{LIVENESS, with_signature};
 use tribunal_engine::recovery::worn::{self, Answer};
 use tribunal_engine::recovery::{Blame, Part, Stall, Work, take_gaps};
 use tribunal_engine::util::quantity::counted;
@@ -293,14 +293,14 @@ impl Stalls {
             ..Incident::default()
         };
         let verdict = match work.signature() {
-            Some(signature) => with_signature(verdict, &signature),
+            Some(signature) => verdict.with_signature(&signature),
             None => verdict,
         };
         // The timeline finds unanswered final reads by itself.
         if work.part == Part::FinalReads {
             verdict
         } else {
-            incident.attach_to(verdict)
+            verdict.with_incident(incident)
         }
     }
 

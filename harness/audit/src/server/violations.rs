@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::judge::Judged;
 use tribunal_engine::judge::violated::Violated;
-use tribunal_engine::judge::{Judged, signature_of, with_signature};
 
 use super::crash::Crash;
 use crate::output::shown;
@@ -62,7 +62,7 @@ impl Violation {
         match self {
             Self::Crash(crash) => Some(crash.signature()),
             Self::Report { signature, .. } => Some(signature.clone()),
-            Self::Progress(verdict) => signature_of(verdict).map(str::to_owned),
+            Self::Progress(verdict) => verdict.signature.clone(),
             _ => None,
         }
     }
@@ -81,8 +81,8 @@ impl Violation {
 
     pub(crate) fn verdict(&self) -> Verdict {
         match self {
-            Self::Crash(crash) => with_signature(crash.verdict(), &crash.signature()),
-            Self::Report { signature, verdict } => with_signature(verdict.clone(), signature),
+            Self::Crash(crash) => crash.verdict().with_signature(&crash.signature()),
+            Self::Report { signature, verdict } => verdict.clone().with_signature(signature),
             Self::Checker { verdict, .. }
             | Self::Assertion { verdict, .. }
             | Self::Output(verdict)

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::CheckerEntry;
+use tribunal_checkers::verdict::Incident;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::anomaly::{Anomaly, decisive, involved};
-use tribunal_engine::judge::incident::Incident;
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::run::events::{Event, Kind, Timeline};
 use tribunal_histories::NodeId;

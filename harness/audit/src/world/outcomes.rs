@@ -75,7 +75,13 @@ pub(super) fn replace_text(verdict: &mut Verdict, old: &str, new: &str) {
         Judgement::Unknown { why, .. } => Some(why),
         _ => None,
     };
-    for text in verdict.sentences.iter_mut().chain(why) {
+    let of_incident = verdict.incident.iter_mut().flat_map(|it| {
+        let lines = it.lines.iter_mut().map(|line| &mut line.text);
+        it.keys.iter_mut().chain(lines)
+    });
+    let sentences = verdict.sentences.iter_mut().chain(&mut verdict.signature);
+
+    for text in sentences.chain(why).chain(of_incident) {
         *text = text.replace(old, new);
     }
     for part in &mut verdict.parts {

@@ -25,6 +25,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use tracing::debug;
+use tribunal_checkers::verdict::Incident;
 use tribunal_histories::{Digest, Process};
 
 use self::trials::Trials;
@@ -32,7 +33,6 @@ use crate::investigate::delta::DeltaDebugging;
 use crate::investigate::regression::Needs;
 use crate::judge::Outcomes;
 use crate::judge::anomaly::{Anomaly, involved};
-use crate::judge::incident::Incident;
 use crate::plan::affinity::Affinity;
 use crate::plan::script::Script;
 use crate::plan::script::parts::Part;

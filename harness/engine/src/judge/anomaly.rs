@@ -10,13 +10,13 @@ mod reads;
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::transactions::level::Isolation;
+use tribunal_checkers::verdict::Incident;
 use tribunal_checkers::verdict::{Counterexample, Dependency, Judgement};
 use tribunal_histories::{History, NodeId, Value};
 
+use crate::judge::LIVENESS;
 use crate::judge::culprits::{culprits, wrong_answer};
-use crate::judge::incident::Incident;
 use crate::judge::level::{DIVERGENCE, INCONSISTENT, LOST_WRITE};
-use crate::judge::{LIVENESS, signature_of};
 
 /// The most operations of a counterexample whose sources are looked up.
 const OBSERVERS_MAX: usize = 8;
@@ -129,7 +129,7 @@ impl Anomaly {
                 property: verdict.checker.clone(),
                 nodes: nodes.clone(),
             }),
-            Counterexample::Core(core) => match signature_of(verdict) {
+            Counterexample::Core(core) => match verdict.signature.as_deref() {
                 Some(kind @ (LOST_WRITE | DIVERGENCE)) => Some(Self::Unconverged {
                     read: core.impossible,
                     is_lost: kind == LOST_WRITE,
@@ -258,7 +258,7 @@ pub fn decisive(verdict: &Verdict) -> &Verdict {
 /// Returns the operations of the first counterexample in a verdict that has any.
 pub fn involved(history: &History, verdict: &Verdict) -> Vec<usize> {
     if let Some(incident) = Incident::of(verdict) {
-        return incident.operations.into_iter().take(1).collect();
+        return incident.operations.iter().copied().take(1).collect();
     }
     if verdict
         .parts

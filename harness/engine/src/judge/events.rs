@@ -1,21 +1,14 @@
 //! The verdicts on protocol events.
 
 use tribunal_checkers::Verdict;
-use tribunal_checkers::properties::events::{EventChecker, LogDiagram, Origin, assumption};
+use tribunal_checkers::properties::events::{EventChecker, Origin, assumption};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
-use tribunal_histories::Value;
-
-use super::with_signature;
 
 /// The checker's name in the verdict on a malformed or inconsistent event.
 pub const INSTRUMENTATION: &str = "instrumentation";
 
-/// The checker's name in the part of a verdict that holds the nodes' logs.
-const NODE_LOGS: &str = "node-logs";
-
 /// Adds what events have shown to a monitor's verdict, and returns the parts of the result.
 pub(super) fn complete(mut verdict: Verdict, checker: &EventChecker) -> Vec<Verdict> {
-    let mut parts = Vec::new();
     if let Some(breach) = checker.breach() {
         if let Judgement::Invalid {
             counterexample: Counterexample::Cluster { nodes, .. },
@@ -36,12 +29,13 @@ pub(super) fn complete(mut verdict: Verdict, checker: &EventChecker) -> Vec<Verd
                 .sentences
                 .extend(assumption(&verdict.checker).map(str::to_owned));
             if let Some(event) = breach.event {
-                verdict = with_signature(verdict, &format!("at {event}"));
+                verdict = verdict.with_signature(&format!("at {event}"));
             }
         }
-        parts.extend(breach.diagram.as_ref().and_then(as_part));
+        verdict.logs = breach.diagram.clone().map(Box::new);
     }
 
+    let mut parts = vec![verdict];
     if let Some(error) = checker.error() {
         let place = checker
             .locate(error.origin)
@@ -60,34 +54,5 @@ pub(super) fn complete(mut verdict: Verdict, checker: &EventChecker) -> Vec<Verd
             vec!["the protocol's properties".to_owned()],
         ));
     }
-
-    parts.insert(0, verdict);
     parts
-}
-
-/// Wraps a diagram as a part of a verdict, so that it goes wherever the verdict goes: through shrinking and replays, out
-/// of a world, and into JSON. `Verdict` and `Counterexample` are released, and cannot get a field for it.
-fn as_part(diagram: &LogDiagram) -> Option<Verdict> {
-    let counterexample = Counterexample::Contradiction {
-        key: Value::from_json(&serde_json::to_vec(diagram).ok()?).ok()?,
-        operations: Vec::new(),
-    };
-    let sentences = vec!["the nodes' logs at the violation".to_owned()];
-    Some(Verdict::new(
-        NODE_LOGS,
-        Judgement::Invalid { counterexample },
-        sentences,
-    ))
-}
-
-/// Returns the nodes' logs at a violation that protocol events have shown.
-pub fn log_diagram(verdict: &Verdict) -> Option<LogDiagram> {
-    match &verdict.judgement {
-        Judgement::Invalid {
-            counterexample: Counterexample::Contradiction { key, .. },
-        } if verdict.checker == NODE_LOGS => {
-            serde_json::from_value(serde_json::to_value(key).ok()?).ok()
-        }
-        _ => verdict.parts.iter().find_map(log_diagram),
-    }
 }

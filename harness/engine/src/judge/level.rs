@@ -21,7 +21,7 @@ pub use self::objects::Objects;
 use super::anomaly::decisive;
 use super::evidence::{Evidence, Omission};
 use super::obligation::Obligation;
-use super::{history_of, holds, with_signature};
+use super::{history_of, holds};
 use crate::plan::model::ModelTraits;
 
 /// The signatures of verdicts, which are also the symptoms in regression files.
@@ -184,7 +184,7 @@ impl Check<'_> {
 
         let relaxed = self.with_stale_reads(objects, unconverged);
         match relaxed.answer() {
-            Answer::Valid => with_signature(decisive(&strict).clone(), STALE_READ),
+            Answer::Valid => decisive(&strict).clone().with_signature(STALE_READ),
             Answer::Unknown => strict,
             Answer::Invalid => relaxed,
         }

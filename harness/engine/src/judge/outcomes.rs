@@ -13,7 +13,7 @@ use crate::plan::workload::Entry;
 use crate::run::coverage::Coverage;
 
 #[doc(hidden)]
-pub use super::events::{INSTRUMENTATION, log_diagram};
+pub use super::events::INSTRUMENTATION;
 pub use crate::run::coverage::Operations;
 
 /// The name of the violation if a cluster does not answer in time.
@@ -22,9 +22,6 @@ pub const LIVENESS: &str = "liveness";
 /// The name of the part of a verdict that says that all cluster properties hold.
 #[doc(hidden)]
 pub const CLUSTER_PROPERTIES: &str = "properties";
-
-/// The name of the part of a verdict that has its signature.
-pub(crate) const SIGNATURE: &str = "signature";
 
 /// The name of the violation if a history is not linearizable; see [`violated_by`].
 pub const LINEARIZABILITY: &str = "linearizability";
@@ -321,19 +318,6 @@ pub fn holds(checker: &str, sentence: &str, count: u64) -> Verdict {
     };
     let judgement = Judgement::Valid { evidence };
     Verdict::new(checker, judgement, vec![sentence.to_owned()]).with_statistics(seen(count))
-}
-
-/// Adds a text to a verdict about nodes that tells it from other violations of its property.
-pub fn with_signature(mut verdict: Verdict, signature: &str) -> Verdict {
-    verdict.parts.push(holds(SIGNATURE, signature, 1));
-    verdict
-}
-
-/// Returns the text that [`with_signature`] has added.
-#[doc(hidden)]
-pub fn signature_of(verdict: &Verdict) -> Option<&str> {
-    let part = verdict.parts.iter().find(|it| it.checker == SIGNATURE)?;
-    part.sentences.first().map(String::as_str)
 }
 
 fn broken(violation: &Violation, observations: u64) -> Verdict {

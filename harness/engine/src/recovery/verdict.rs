@@ -4,7 +4,7 @@ use tribunal_checkers::{Counterexample, Judgement, Verdict};
 use tribunal_histories::NodeId;
 
 use super::work::{Blame, Part, Stall};
-use crate::judge::{LIVENESS, with_signature};
+use crate::judge::LIVENESS;
 
 impl Stall {
     /// Says which part has stalled, and for how long after `what_ended`.
@@ -58,7 +58,7 @@ impl Stall {
             vec![what, because],
         );
         match work.signature() {
-            Some(signature) => with_signature(verdict, &signature),
+            Some(signature) => verdict.with_signature(&signature),
             None => verdict,
         }
     }

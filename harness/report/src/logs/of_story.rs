@@ -12,10 +12,10 @@
 
 use std::ops::RangeInclusive;
 
-use tribunal_checkers::properties::events::{Cell, Row};
 use tribunal_engine::run::events::{LogTail, Story};
 use tribunal_histories::Role;
 use tribunal_histories::protocol_events::Protocol;
+use tribunal_histories::protocol_events::diagram::{Cell, Row};
 
 use super::{NodeLogs, Terms};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, PreEscaped, html};
-use tribunal_checkers::properties::events::Cell;
+use tribunal_histories::protocol_events::diagram::Cell;
 
 use super::figure::{self, Figure};
 use crate::logs::{DIGESTS, NodeLogs, Terms, row_label, value, visible};

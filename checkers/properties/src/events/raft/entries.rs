@@ -7,13 +7,13 @@
 use std::collections::BTreeMap;
 
 use tribunal_histories::protocol_events::Payload;
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::log::Entry;
 use crate::DiagnosticOnly;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness, forget_below};
 use crate::events::coverage::SkippedCheck;
-use crate::events::diagram::Cell;
 use crate::events::index::Index;
 use crate::raft::{log_matching, state_machine_safety};
 

@@ -10,6 +10,7 @@ mod terms;
 use std::collections::VecDeque;
 
 use tribunal_histories::protocol_events::RaftEvent;
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::{ByNode, NodeId, NodeSet, Role, Voters};
 
 use self::elections::{Commit, Elections};
@@ -22,7 +23,6 @@ use super::bookkeeping::Bookkeeping;
 use super::configurations::Configurations;
 use super::context::{Checked, Context, Origin, Position, Problem};
 use super::coverage::SkippedCheck;
-use super::diagram::Cell;
 use super::index::Index;
 use crate::DiagnosticOnly;
 use crate::raft::{leader_append_only, state_machine_safety, term_bounds};

@@ -6,6 +6,7 @@ mod states;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound::{Excluded, Unbounded};
 
+use tribunal_histories::protocol_events::diagram::Cell;
 use tribunal_histories::protocol_events::{Payload, ZabEvent};
 use tribunal_histories::{ByNode, NodeId, Role, Zxid};
 
@@ -13,7 +14,6 @@ use self::quorums::Quorums;
 use self::states::States;
 use super::applied::Applied;
 use super::context::{Checked, Context, Origin, Problem, Witness, forget_below};
-use super::diagram::Cell;
 use crate::DiagnosticOnly;
 use crate::zab::{
     epoch_order, integrity, local_primary_order, primary_integrity, primary_uniqueness,

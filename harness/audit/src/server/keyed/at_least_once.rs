@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::Incident;
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::judge::incident::Incident;
 use tribunal_histories::{History, NodeId, Operation, Outcome, Value};
 use tribunal_report::explain::{asked, whole};
 
@@ -104,7 +104,7 @@ impl AtLeastOnce {
         };
         sentences.extend(further_keys(&incident.keys));
         sentences.push(ADVICE.to_owned());
-        incident.attach_to(invalid(self.name, workers, sentences))
+        invalid(self.name, workers, sentences).with_incident(incident)
     }
 }
 

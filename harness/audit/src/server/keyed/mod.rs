@@ -15,8 +15,8 @@ mod tests;
 use std::collections::BTreeSet;
 
 use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::{Incident, Quote};
 use tribunal_engine::judge::evidence::Omission;
-use tribunal_engine::judge::incident::{Incident, Quote};
 
 use super::logs::lines::Line;
 use crate::config::tables::output::OutputProperties;
@@ -111,7 +111,7 @@ impl<'a> Output<'a> {
             keys,
             lines: lines.iter().map(|it| self.quote(it)).collect(),
         };
-        incident.attach_to(invalid(name, nodes.into_iter().collect(), sentences))
+        invalid(name, nodes.into_iter().collect(), sentences).with_incident(incident)
     }
 }
 

@@ -77,7 +77,8 @@ fn only_acknowledged_operations_need_a_line() {
     }
     assert_eq!(answer(check(0, "1 done 1", "", None)), Unknown);
 
-    let incident = Incident::of(&check(0, "1 done 1", "", Some(1)).objection.unwrap()).unwrap();
+    let objection = check(0, "1 done 1", "", Some(1)).objection.unwrap();
+    let incident = objection.incident.unwrap();
     assert_eq!((incident.at_us, incident.operations), (2, vec![2]));
 }
 

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_checkers::verdict::Incident;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_histories::{EventRecord, History, Kind, Operation, Outcome, Process, Value};
@@ -13,9 +14,8 @@ use tribunal_histories::{EventRecord, History, Kind, Operation, Outcome, Process
 use super::symptom::{Symptom, parts};
 use crate::judge::anomaly::decisive;
 use crate::judge::culprits::{culprits, wrong_answer};
-use crate::judge::incident::Incident;
 use crate::judge::level::{STALE_READ, convergence};
-use crate::judge::{Outcomes, history_of, holds, signature_of};
+use crate::judge::{Outcomes, history_of, holds};
 use crate::subject::Subject;
 
 /// The most times that one checker judges one run.
@@ -288,7 +288,7 @@ impl Iterator for Anomalies<'_> {
     type Item = Verdict;
 
     fn next(&mut self) -> Option<Verdict> {
-        if self.checks > 0 && signature_of(decisive(&self.last)) == Some(STALE_READ) {
+        if self.checks > 0 && decisive(&self.last).signature.as_deref() == Some(STALE_READ) {
             // This signature says that the history has no other anomaly.
             self.last = holds(&self.last.checker, "linearizable apart from stale reads", 1);
         } else if self.checks > 0 {

@@ -16,7 +16,7 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::judge::anomaly::{Anomaly, decisive};
 use crate::judge::level::{DIVERGENCE, INCONSISTENT, LOST_WRITE, STALE_READ};
-use crate::judge::{Outcomes, SIGNATURE, signature_of, violated_by};
+use crate::judge::{Outcomes, violated_by};
 use crate::plan::declarations::{Effect, effect_of};
 
 /// The words around the group in a signature. A symptom keeps no punctuation.
@@ -86,14 +86,10 @@ impl Symptom {
             return None;
         };
 
-        let text_of = |it: &Verdict| Some(without_values(it.sentences.first()?, history));
+        let text_of = |text: &String| without_values(text, history);
         let detail = match counterexample {
-            Counterexample::Cluster { .. } => verdict
-                .parts
-                .iter()
-                .find(|it| it.checker == SIGNATURE)
-                .and_then(text_of),
-            Counterexample::Contradiction { .. } => text_of(verdict),
+            Counterexample::Cluster { .. } => verdict.signature.as_ref().map(text_of),
+            Counterexample::Contradiction { .. } => verdict.sentences.first().map(text_of),
             Counterexample::Transactions { broken, .. } => Some(format!("not {broken}")),
             Counterexample::Elements {
                 lost,
@@ -110,7 +106,7 @@ impl Symptom {
                 Some(Vec::from_iter(kinds).join(" and ") + " elements")
             }
             _ => {
-                let detail = match (signature_of(verdict), Anomaly::of(history, verdict)?) {
+                let detail = match (verdict.signature.as_deref(), Anomaly::of(history, verdict)?) {
                     (None, anomaly) | (_, anomaly @ Anomaly::LostWrite { .. }) => {
                         of_result(history, &anomaly)
                     }

@@ -10,7 +10,6 @@ use tribunal_histories::{EventRecord, History, Operation, Value};
 
 use super::{DIVERGENCE, LOST_WRITE, Objects};
 use crate::judge::anomaly::decisive;
-use crate::judge::signature_of;
 
 const FIELD: &str = "settled";
 
@@ -25,7 +24,7 @@ pub fn mark(completion: &mut EventRecord, node: &str) {
 /// Returns whether settled reads have made a verdict invalid.
 pub fn is_violated(verdict: &Verdict) -> bool {
     matches!(
-        signature_of(decisive(verdict)),
+        decisive(verdict).signature.as_deref(),
         Some(LOST_WRITE | DIVERGENCE)
     )
 }
@@ -61,7 +60,7 @@ pub(super) fn violation(objects: &Objects<'_>, order: Precedence) -> Option<Verd
     let verdicts = by_key
         .iter()
         .filter_map(|(key, reads)| of_key(&objects, key, reads, order));
-    verdicts.min_by_key(|it| signature_of(it) != Some(LOST_WRITE))
+    verdicts.min_by_key(|it| it.signature.as_deref() != Some(LOST_WRITE))
 }
 
 fn of_key(

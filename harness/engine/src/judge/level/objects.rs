@@ -11,7 +11,6 @@ use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::INCONSISTENT;
-use crate::judge::with_signature;
 
 const LISTS: &str = "list-append";
 const MODELS: [&str; 4] = ["register", "cas-register", "kv", LISTS];
@@ -244,10 +243,8 @@ impl<'a> Objects<'a> {
             minimal: false,
             confirmed: false,
         });
-        with_signature(
-            Verdict::new(self.model, Judgement::Invalid { counterexample }, sentences),
-            signature,
-        )
+        Verdict::new(self.model, Judgement::Invalid { counterexample }, sentences)
+            .with_signature(signature)
     }
 }
 

@@ -18,7 +18,6 @@ use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclude::Findings;
-use tribunal_engine::judge::log_diagram;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
@@ -71,7 +70,7 @@ impl<'a> JudgedHistory<'a> {
             Judgement::Invalid {
                 counterexample: Counterexample::Cluster { .. },
             } => None,
-            _ if log_diagram(verdict).is_some() => None,
+            _ if verdict.logs.is_some() => None,
             Judgement::Invalid { .. } => Some(Self {
                 name,
                 history,

@@ -14,8 +14,8 @@ use tribunal_checkers::properties::property;
 use tribunal_checkers::{Answer, Judgement, Verdict};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::conclude::{Doubt, Findings, ledger};
+use tribunal_engine::judge::Judged;
 use tribunal_engine::judge::obligation::{Cause, Counts, EventSource, Need, Obligation, Row};
-use tribunal_engine::judge::{Judged, log_diagram};
 use tribunal_histories::History;
 use tribunal_histories::protocol_events::Protocol;
 use tribunal_report::directory::kept;
@@ -224,7 +224,7 @@ fn json_line(files: &[PathBuf], report: &Report<'_>, reading: &Reading) -> Strin
         "headline": report.headline,
         "violated": failure.and_then(|it| property(&it.property)).map(|info| info.name),
         "because": failure.map(|it| &it.reasons),
-        "logs": failure.and_then(|it| log_diagram(it.verdict)),
+        "logs": failure.and_then(|it| it.verdict.log_diagram()),
         "group": reading.monitor.events().and_then(EventChecker::group),
         "protocol_events": reading.coverage,
     });

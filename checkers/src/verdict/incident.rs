@@ -4,13 +4,9 @@
 //! time at which order 7 was acknowledged. A report shows that order, and an accepted failure counts a damage of two.
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::Verdict;
 use tribunal_histories::{History, NodeId, Value};
 
-use super::holds;
-
-/// The checker's name in the part of a verdict that holds an incident.
-const INCIDENT: &str = "incident";
+use super::Verdict;
 
 /// The details of a violation that its counterexample has no fields for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +25,9 @@ pub struct Incident {
 /// A line in the log of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quote {
+    /// The node.
     pub node: NodeId,
+    /// The line.
     pub text: String,
     /// The number of equal lines before it in that log.
     pub repetition: usize,
@@ -37,19 +35,10 @@ pub struct Quote {
 
 impl Incident {
     /// Returns the incident of the violation that has decided a verdict, if it has one.
-    pub fn of(verdict: &Verdict) -> Option<Self> {
-        let parts = &verdict.parts;
-        match parts.iter().find(|it| it.checker == INCIDENT) {
-            Some(part) => serde_json::from_str(part.sentences.first()?).ok(),
-            None => Self::of(parts.iter().find(|it| it.answer() == verdict.answer())?),
-        }
-    }
-
-    /// Adds it to a verdict as a part. `Verdict` and `Counterexample` are released, and cannot get a field for it.
-    pub fn attach_to(&self, mut verdict: Verdict) -> Verdict {
-        let json = serde_json::json!(self).to_string();
-        verdict.parts.push(holds(INCIDENT, &json, 1));
-        verdict
+    pub fn of(verdict: &Verdict) -> Option<&Self> {
+        let mut parts = verdict.parts.iter();
+        let own = verdict.incident.as_deref();
+        own.or_else(|| Self::of(parts.find(|it| it.answer() == verdict.answer())?))
     }
 
     /// Returns the key and the value of each affected operation, or else the affected keys.
