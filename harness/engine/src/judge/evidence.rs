@@ -15,59 +15,8 @@ pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::isolation::IsolationLevels;
 use crate::judge::obligation::{Counts, Scope};
 pub use crate::judge::obligation::{Omission, SkippedCrash};
+pub use crate::plan::nemesis::{Effect, Effects};
 use crate::run::assertions::Assertions;
-
-/// Something that faults have done, or that they could act on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Effect {
-    /// A node lost power.
-    PowerFailures,
-    /// A power failure discarded something.
-    PowerFailuresWithLoss,
-    /// A power failure discarded an unsynced change.
-    ChangesLost,
-    /// The disk model saw a change of a real file. Simulated nodes have no other disk, and do not count this.
-    ChangesSeen,
-    /// A node lost its whole disk.
-    DisksWiped,
-    /// A full disk refused a write.
-    WritesRefused,
-    /// A sync failed.
-    SyncsFailed,
-    /// A sector was corrupted.
-    SectorsCorrupted,
-    /// A bit of a file was flipped.
-    BitsFlipped,
-    /// A file lost its end.
-    FilesTruncated,
-    /// A power failure discarded a change from before the workload.
-    InstallationsDamaged,
-    /// A partition dropped a message, or held it back.
-    MessagesBlocked,
-    /// A packet fault lost, duplicated or delayed a message.
-    MessagesDisturbed,
-    /// A reset broke the connections between two nodes.
-    LinksReset,
-    /// A node became a member.
-    MembersAdded,
-    /// A node ceased to be a member.
-    MembersRemoved,
-    /// A change of members was requested, and did not happen.
-    MemberChangesFailed,
-    /// A fault spared some of its nodes, because too many would have been down.
-    FaultsLimited,
-    /// The operator's command restarted a cluster.
-    Bootstraps,
-    /// The committed entries in the files of a crashed node were checked.
-    CrashesDumped,
-    /// Those of a crashed node were not checked, although the subject has dumps.
-    CrashesSkipped,
-    /// A self-test interfered with an operation.
-    OperationsSabotaged,
-    /// A read succeeded while a self-test kept all nodes down.
-    ReadsWithoutNodes,
-}
 
 /// What a fresh copy of the system has shown, in one line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -80,7 +29,7 @@ pub struct RecoverySummary {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
     /// How often each effect occurred. An effect that the subject does not measure has no entry.
-    pub effects: SortedMap<Effect, u64>,
+    pub effects: Effects,
     /// The counts for obligations that the other fields do not cover.
     #[serde(default)]
     pub counts: Counts,

@@ -1,6 +1,7 @@
 //! The interface between an audit and a foreign system, including the faults that the system supports.
 
 pub mod drive;
+mod inject;
 mod run_log;
 
 use std::collections::BTreeSet;
@@ -10,8 +11,9 @@ use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::Invocation;
 use crate::plan::nemesis::{
-    DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates, ServerFault, released,
+    DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates, ServerFault,
 };
+pub use inject::{CannotInject, inject};
 pub use run_log::RunLog;
 
 /// How an operation ended.
@@ -229,28 +231,4 @@ pub trait RunServerFault {
 
     /// Ends the fault at all nodes.
     fn end(&mut self, fault: ServerFault);
-}
-
-/// A fault that the subject does not support.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("this system does not support the fault `{fault}`; choose other faults")]
-pub struct CannotInject {
-    /// The fault.
-    pub fault: released::Fault,
-}
-
-/// Injects a fault, or ends one.
-///
-/// # Errors
-///
-/// If the subject does not support it.
-pub fn inject(
-    subject: &mut dyn SystemUnderTest,
-    fault: &released::Fault,
-) -> Result<(), CannotInject> {
-    Fault::from(fault.clone())
-        .inject(subject)
-        .ok_or_else(|| CannotInject {
-            fault: fault.clone(),
-        })
 }

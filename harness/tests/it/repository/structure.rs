@@ -63,6 +63,14 @@ fn the_layers_of_audits_use_only_those_below() {
     }
 }
 
+#[test]
+fn the_plan_uses_no_later_stage() {
+    let graph = modules::graph(&workspace().join("harness/engine/src"));
+    let mut used = graph["plan"].clone();
+    used.remove("util");
+    assert!(used.is_empty(), "`plan` uses {used:#?}");
+}
+
 /// The sources that may write, rename or delete files without `tribunal_histories::file`, each with the reason why no
 /// file of the user's can be among them.
 const DIRECT_WRITERS: [(&str, &str); 11] = [

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
+use tribunal_engine::run::system::inject;
 use tribunal_histories::{Kind, NodeId};
 
 use super::Cluster;
@@ -77,7 +78,7 @@ impl Cluster {
         ] {
             self.faults.note(&self.run, &mut self.nodes, &fault);
             self.clients.log(&mut self.run).record(&fault);
-            fault.inject(self).expect("a cluster supports kills");
+            inject(self, &fault).expect("a cluster supports kills");
         }
         self.nodes.disturb_starts();
     }

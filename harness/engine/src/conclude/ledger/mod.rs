@@ -179,7 +179,7 @@ fn of_any_fault(count: u64, evidence: &Evidence) -> Row {
 
 /// Gives the rows that lack a fault their cause, if the fault knows why it had no effect.
 fn explain_idle_faults(rows: &mut [Row], subjects: &[Description], evidence: &Evidence) {
-    let idle = without_effect(evidence).map(|(family, why)| (family, why.to_owned()));
+    let idle = without_effect(&evidence.effects).map(|(family, why)| (family, why.to_owned()));
     for (family, why) in idle.chain(subjects.iter().flat_map(Description::impossible_faults)) {
         let is_about_it = |row: &&mut Row| match &row.obligation {
             Obligation::Fault { name } => name == family || name.split(':').next() == Some(family),

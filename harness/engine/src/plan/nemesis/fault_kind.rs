@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::effect::Effect;
 use super::family::Family;
 use super::fault::Capability;
-use crate::judge::evidence::Effect;
 
 /// The way in which a fault separates nodes from the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

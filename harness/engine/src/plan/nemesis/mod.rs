@@ -22,6 +22,7 @@
 mod actions;
 mod added;
 mod context;
+mod effect;
 mod family;
 mod fault;
 mod fault_kind;
@@ -51,6 +52,7 @@ mod triggers;
 pub use added::add as enable_family;
 pub(crate) use context::Outcome;
 pub use context::{NemesisContext, Progress};
+pub use effect::{Effect, Effects};
 pub use family::{Family, Variant};
 use family::{Plan, RoundContext};
 pub use fault::{

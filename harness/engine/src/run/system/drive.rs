@@ -7,7 +7,7 @@ use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress, released};
 use crate::plan::workload;
 use crate::run::coverage::Coverage;
 use crate::run::orchestrator::{Ask, Orchestrated, Orchestrator};
-use crate::run::system::{CannotInject, Completion, SystemUnderTest};
+use crate::run::system::{CannotInject, Completion, SystemUnderTest, inject};
 use crate::util::log;
 
 /// The clients and the nemesis of a run.
@@ -253,12 +253,8 @@ impl Orchestrated for AuditDriver<'_> {
 
     fn apply(&mut self, fault: Fault) -> Result<bool, CannotInject> {
         self.subject.ledger().record(&fault);
-        match fault.inject(self.subject) {
-            Some(()) => Ok(true),
-            None => Err(CannotInject {
-                fault: fault.into(),
-            }),
-        }
+        inject(self.subject, &fault)?;
+        Ok(true)
     }
 
     fn healed(&mut self) {

@@ -4,6 +4,7 @@ use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
+use tribunal_engine::run::system::inject;
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::{Recovery, patience};
@@ -76,9 +77,7 @@ impl Recoverable for Recovery<'_> {
             .clients
             .log(&mut self.cluster.run)
             .record(fault);
-        fault
-            .inject(self.cluster)
-            .expect("a cluster supports outages");
+        inject(self.cluster, fault).expect("a cluster supports outages");
 
         if matches!(fault, Fault::Restart { .. }) {
             let Cluster { run, nodes, .. } = &mut *self.cluster;

@@ -6,7 +6,6 @@ use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::targets::any;
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "clock",
@@ -111,15 +110,5 @@ impl Package for Clocks {
             ),
             _ => "reset the clocks".to_owned(),
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        let clocks = system.as_set_clock()?;
-        match fault {
-            Fault::ClockRate { nodes, rate_ppm } => clocks.run_at(nodes, *rate_ppm),
-            Fault::ClockBump { nodes, ahead_us } => clocks.bump(nodes, *ahead_us),
-            _ => clocks.reset(),
-        }
-        Some(())
     }
 }

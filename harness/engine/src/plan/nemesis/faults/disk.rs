@@ -1,7 +1,5 @@
 //! Power failures, which lose unsynced writes, and slow disks.
 
-use std::collections::BTreeSet;
-
 use super::kill::{Kills, RESTART, crash};
 use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
@@ -12,7 +10,6 @@ use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{all, any, majority, minority, one, primaries};
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "disk",
@@ -116,15 +113,6 @@ impl Package for Disks {
 
     fn restrict(&self, fault: &mut Fault, context: &NemesisContext) {
         Kills.restrict(fault, context);
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        match fault {
-            Fault::DiskSlow { nodes, delay_us } => system.as_damage()?.slow(nodes, *delay_us),
-            Fault::DiskFast => system.as_damage()?.slow(&BTreeSet::new(), 0),
-            _ => Kills.inject(fault, system)?,
-        }
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

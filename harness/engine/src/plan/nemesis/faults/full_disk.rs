@@ -1,18 +1,15 @@
 //! Disks on which no file can grow.
 
-use std::collections::BTreeSet;
-
 use super::Package;
 use super::kill::RESTART;
-use crate::judge::evidence::Effect;
 use crate::plan::nemesis::actions::{Action, Actions, Kind};
+use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{LEADERS, MINORITY, ONE, minority, one, primaries};
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "full-disk",
@@ -64,13 +61,6 @@ impl Package for FullDisks {
             Fault::DiskFull { nodes } => format!("fill the disks of {}", names.list(nodes)),
             _ => "free space on the disks".to_owned(),
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        system
-            .as_damage()?
-            .fill(fault.nodes().unwrap_or(&BTreeSet::new()));
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

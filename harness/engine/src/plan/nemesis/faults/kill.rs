@@ -15,7 +15,6 @@ use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{
     ALL, LEADERS, MAJORITY, MINORITY, ONE, all, majority, minority, one, primaries,
 };
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "kill",
@@ -106,23 +105,6 @@ impl Package for Kills {
             Fault::Restart { nodes } => nodes.retain(|node| !context.up.contains(node)),
             _ => {}
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        let (processes, nodes) = (system.as_kill()?, fault.nodes()?);
-        let Fault::Kill { loss, .. } = fault else {
-            nodes.iter().for_each(|node| processes.restart(*node));
-            return Some(());
-        };
-
-        if *loss == DiskLoss::Nothing {
-            nodes.iter().for_each(|node| processes.kill(*node));
-        } else {
-            nodes.iter().for_each(|node| processes.power_off(*node));
-            let disks = system.as_damage()?;
-            nodes.iter().for_each(|node| disks.lose(*node, *loss));
-        }
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

@@ -7,10 +7,10 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::NodeSet;
 
 use super::Package;
-use crate::judge::evidence::Effect;
 use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
 use crate::plan::nemesis::added::add;
 use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, MemberChange, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;

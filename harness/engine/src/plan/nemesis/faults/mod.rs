@@ -8,9 +8,9 @@
 //! | end | `restart n2` |
 //! | weaker form | `kill n2` |
 //! | search | it counts as a crash, and mostly hits one node |
-//! | injection | `Kill::kill`, and then `Damage::lose` |
 //!
-//! The methods of [`Fault`] below only pass a question on to the fault's [`Package`].
+//! The methods of [`Fault`] below only pass a question on to the fault's [`Package`]. A run
+//! [injects](crate::run::system::inject) it.
 
 mod clock;
 pub(super) mod corruption;
@@ -35,12 +35,11 @@ use std::mem::discriminant;
 
 use super::actions::{Actions, Kind};
 use super::context::NemesisContext;
+use super::effect::Effects;
 use super::family::{Family, PlanRound};
 use super::fault::{CorruptionKind, DiskLoss, Fault, MemberChange, ServerFault};
 use super::fault_kind::FaultKind;
 use super::node_names::NodeNames;
-use crate::judge::evidence::Evidence;
-use crate::run::system::SystemUnderTest;
 
 /// The [cause](FaultKind::cause) of all faults that only make something late.
 pub(crate) const DELAY_CAUSE: &str = "delay";
@@ -83,18 +82,8 @@ trait Package {
         }
     }
 
-    /// Injects the fault or its end. Returns `None` if the system does not support it.
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        match fault {
-            Fault::Server { fault, nodes } => system.as_server()?.begin(*fault, nodes),
-            Fault::ServerEnd(fault) => system.as_server()?.end(*fault),
-            _ => return None,
-        }
-        Some(())
-    }
-
-    /// Says why the family's faults had no effect, if the evidence shows that more of them would not help.
-    fn explain_no_effect(&self, _: &Evidence) -> Option<&'static str> {
+    /// Says why the family's faults had no effect, if the counts show that more of them would not help.
+    fn explain_no_effect(&self, _: &Effects) -> Option<&'static str> {
         None
     }
 
@@ -150,11 +139,11 @@ pub fn families_on_request() -> impl Iterator<Item = &'static Family> {
 
 /// Lists the families whose faults had no effect for a known reason, with that reason.
 pub(crate) fn without_effect(
-    evidence: &Evidence,
+    effects: &Effects,
 ) -> impl Iterator<Item = (&'static str, &'static str)> {
     OF_SERVERS
         .iter()
-        .filter_map(|it| Some((it.family().name, it.explain_no_effect(evidence)?)))
+        .filter_map(|it| Some((it.family().name, it.explain_no_effect(effects)?)))
 }
 
 impl Family {
@@ -268,12 +257,6 @@ impl Fault {
             _ => reduced.nodes().is_some_and(BTreeSet::is_empty),
         };
         (!is_empty).then_some(reduced)
-    }
-
-    /// Injects the fault, or ends one. Returns `None` if the system does not support it.
-    #[must_use]
-    pub fn inject(&self, system: &mut dyn SystemUnderTest) -> Option<()> {
-        self.package().inject(self, system)
     }
 
     /// Like `to_string`, with these names for the nodes.

@@ -1,13 +1,12 @@
 //! Lost, duplicated, delayed and reordered messages.
 
 use super::{DELAY_CAUSE, Package};
-use crate::judge::evidence::Effect;
 use crate::plan::nemesis::actions::{Action, Actions, Kind};
+use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, PacketRates};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "packet",
@@ -95,14 +94,6 @@ impl Package for Packets {
             Fault::Packet(rates) => format!("disturb packets: {rates}"),
             _ => "stop disturbing packets".to_owned(),
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        system.as_disturb()?.disturb(match fault {
-            Fault::Packet(rates) => *rates,
-            _ => PacketRates::default(),
-        });
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

@@ -3,8 +3,8 @@
 use tribunal_histories::NodeId;
 
 use super::{DELAY_CAUSE, Package};
-use crate::judge::evidence::Effect;
 use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
+use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
@@ -12,7 +12,6 @@ use crate::plan::nemesis::grudge::Grudge;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{PRIMARIES, minority, primaries};
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "partition",
@@ -151,14 +150,6 @@ impl Package for Partitions {
             Fault::Partition(grudge) => format!("partition {}", grudge.describe(names)),
             _ => "heal the network".to_owned(),
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        match fault {
-            Fault::Partition(grudge) => system.as_cut()?.cut(grudge),
-            _ => system.as_cut()?.cut(&Grudge::default()),
-        }
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

@@ -10,7 +10,6 @@ use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{
     ALL, LEADERS, MAJORITY, MINORITY, ONE, all, majority, minority, one, primaries,
 };
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "pause",
@@ -66,18 +65,6 @@ impl Package for Pauses {
             Fault::Resume { nodes } => nodes.retain(|node| context.paused.contains(node)),
             _ => {}
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        let processes = system.as_pause()?;
-        for &node in fault.nodes()? {
-            if fault.is_end() {
-                processes.resume(node);
-            } else {
-                processes.pause(node);
-            }
-        }
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

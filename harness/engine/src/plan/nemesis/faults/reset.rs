@@ -4,9 +4,9 @@
 //! `reset connections n1`, they never arrive, and both sides get `ECONNRESET`.
 
 use super::Package;
-use crate::judge::evidence::{Effect, Evidence};
 use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
 use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::effect::{Effect, Effects};
 use crate::plan::nemesis::family::{Family, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
@@ -92,8 +92,8 @@ impl Package for Resets {
         }
     }
 
-    fn explain_no_effect(&self, evidence: &Evidence) -> Option<&'static str> {
-        (evidence.effect(Effect::LinksReset) == Some(0)).then_some("no reset found an open TCP connection between nodes; remove the fault `reset` if they keep none open")
+    fn explain_no_effect(&self, effects: &Effects) -> Option<&'static str> {
+        (effects.get(&Effect::LinksReset) == Some(&0)).then_some("no reset found an open TCP connection between nodes; remove the fault `reset` if they keep none open")
     }
 
     /// A paused node has connections too, and a dead one may have left bytes in a partition.

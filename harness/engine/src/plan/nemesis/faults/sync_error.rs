@@ -3,8 +3,8 @@
 use super::Package;
 use super::disk::POWER_FAILURE;
 use super::kill::RESTART;
-use crate::judge::evidence::Effect;
 use crate::plan::nemesis::actions::{Action, Actions, Kind};
+use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;

@@ -13,7 +13,6 @@ use crate::plan::nemesis::fault::{Capability, Fault, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::own_fault::OwnFault;
 use crate::plan::nemesis::targets::TARGETS;
-use crate::run::system::SystemUnderTest;
 
 /// The names of built-in events and causes that a subject file may also give to its own faults.
 const BUILT_IN_ENDS: [&str; 3] = ["heal", RESTART, "resume"];
@@ -80,14 +79,6 @@ impl Package for OwnFault {
             needs_recovery: true,
             ..FaultKind::named(self.name)
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        match fault.nodes() {
-            Some(nodes) => system.as_own()?.begin(*self, nodes),
-            None => system.as_own()?.end(*self),
-        }
-        Some(())
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {

@@ -8,7 +8,6 @@ use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::targets::{LEADERS, MINORITY, ONE, minority, one, primaries};
-use crate::run::system::SystemUnderTest;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     name: "wipe",
@@ -64,9 +63,5 @@ impl Package for Wipes {
                     && (empty.contains(node) || empty.len() < limit && empty.insert(*node))
             });
         }
-    }
-
-    fn inject(&self, fault: &Fault, system: &mut dyn SystemUnderTest) -> Option<()> {
-        Kills.inject(fault, system)
     }
 }
