@@ -5,11 +5,9 @@
 //! panics or reaches a limit, the verdict is [`Answer::Unknown`], never [`Answer::Valid`].
 
 pub mod check;
-mod compat;
 mod coverage;
 mod entry;
 mod etcd;
-pub mod explore;
 mod first_reads;
 #[doc(hidden)]
 pub mod graph;
@@ -29,8 +27,6 @@ pub use check::{
     CheckError, CheckRequest, CheckerEntry, Limits, assert_linearizable, check_by, check_history,
     check_with, follower, registry, states_along,
 };
-#[expect(deprecated, reason = "released paths keep working")]
-pub use compat::with_turn;
 #[doc(hidden)]
 pub use coverage::{Coverage, GrowingCoverage};
 pub use first_reads::with_first_reads;

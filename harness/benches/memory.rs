@@ -5,9 +5,9 @@
 
 #![expect(clippy::print_stdout, reason = "a program that prints a table")]
 
-use tribunal::experiment::Experiment;
-use tribunal::plan::{Driver, Plan};
-use tribunal::workload::Options;
+use tribunal_engine::plan::workload::Options;
+use tribunal_engine::subject::Subject;
+use tribunal_simulator::plan::{Driver, Plan};
 
 const RUNS: u64 = 100_000;
 const PRINTED_EVERY: u64 = 10_000;

@@ -164,14 +164,9 @@
 pub mod audit;
 #[cfg(feature = "audit-core")]
 pub mod cli;
-mod compat;
-#[cfg(feature = "audit-core")]
-pub mod engine;
 
 #[cfg(feature = "audit-core")]
 pub use audit::{Audit, audit};
-#[doc(hidden)]
-pub use compat::*;
 pub use tribunal_checkers::{self as checkers, Recorder, Spec};
 pub use tribunal_histories as histories;
 pub use tribunal_protocols::actor::Actor;

@@ -38,7 +38,6 @@ mod renamings;
 mod role;
 pub mod rule;
 mod size_estimate;
-mod sort;
 pub mod sorted;
 pub mod stats;
 #[doc(hidden)]
@@ -77,8 +76,6 @@ pub use renamings::{Fingerprints, Renamings};
 pub use rule::RuleBroken;
 #[doc(hidden)]
 pub use size_estimate::size_estimate;
-#[allow(deprecated, reason = "it is released")]
-pub use sort::SortByIndex;
 pub use sorted::{SortedMap, SortedSet};
 pub use stats::{OutcomeCounts, Statistics};
 pub use symmetry::{ByNode, Renaming, Unordered, fingerprint};

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use tribunal_checkers::explore::Progress;
+use crate::Progress;
 use tribunal_protocols::Step;
 
 use super::bounds::Limits;

@@ -64,6 +64,7 @@ mod levels;
 mod options;
 mod peaks;
 mod presenter;
+mod progress;
 mod reached;
 mod recent;
 mod recovery;
@@ -105,6 +106,7 @@ pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, S
 pub use options::{Goal, WorkerShare, Workers};
 #[doc(hidden)]
 pub use presenter::Presenter;
+pub use progress::Progress;
 #[doc(hidden)]
 pub use reached::Reached;
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
@@ -113,7 +115,6 @@ pub use shard::ShardSummary;
 #[doc(hidden)]
 pub use statistics::{TableSizes, UsedBounds};
 pub use trace_bounds::{MessageScope, TraceBounds};
-pub use tribunal_checkers::explore::Progress;
 
 /// Searches until a violation is found or every state is visited. The search calls `watch` with its progress again and
 /// again; `watch` should sleep or [park](std::thread::park_timeout) for a moment. If it returns a reason, the search

@@ -31,7 +31,7 @@ use super::tables::histories::Seen;
 use super::tables::variants::Variants;
 use super::trace_bounds::TraceBounds;
 use super::workspace::Workspaces;
-use tribunal_checkers::explore::Progress;
+use crate::Progress;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 use tribunal_checkers::{Answer, CheckRequest, check_history};
 

@@ -2,7 +2,6 @@
 
 use tribunal_checkers::Answer::{Invalid, Valid};
 use tribunal_checkers::{CheckError, CheckRequest, FailedCas, NilRead, check_history, registry};
-use tribunal_histories::Format;
 
 use crate::script::{history, json};
 
@@ -31,18 +30,6 @@ fn the_meanings_that_tools_disagree_about_can_be_chosen() {
         ..absent
     };
     assert_eq!(answer(&cas, &observed), Invalid);
-}
-
-#[test]
-#[expect(deprecated, reason = "tests the adapter")]
-fn the_deprecated_adapter_appends_the_option_to_the_headline() {
-    let lost = history("0 write 6; 1 read");
-    let request = CheckRequest::new("register").of_format(Format::Edn);
-    let verdict = check_history(&lost, &request, &|| false).unwrap();
-    assert_eq!(verdict.answer(), Valid);
-
-    let verdict = tribunal_checkers::with_turn(&lost, &request, verdict, &|| false);
-    assert!(verdict.sentences[0].ends_with("INVALID with `--nil-read absent`"));
 }
 
 #[test]

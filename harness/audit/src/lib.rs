@@ -29,7 +29,6 @@
 
 mod assertions;
 mod command;
-mod compat;
 pub mod compression;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/config.rs")]
 mod config;

@@ -22,16 +22,16 @@ use std::time::Duration;
 
 use echo::{Echo, IN_FLIGHT};
 use rustix::time::{ClockId, clock_gettime};
-use tribunal::draw::{Domain, Draw};
-use tribunal::experiment::Experiment;
-use tribunal::generator::{Call, Context, Generator, Next, Update, once};
-use tribunal::nemesis::Nemesis;
-use tribunal::orchestrator::Orchestrator;
-use tribunal::plan::{Driver, Plan};
-use tribunal::runtime::sim::{Choice, End, Settings, Simulation, plain};
+use tribunal_engine::plan::generator::{Call, Context, Generator, Next, Update, once};
+use tribunal_engine::plan::nemesis::Nemesis;
+use tribunal_engine::run::orchestrator::Orchestrator;
+use tribunal_engine::subject::Subject;
 use tribunal_histories::Value;
 use tribunal_protocols::actor::Size;
 use tribunal_protocols::cluster::{Setup, SyncMode};
+use tribunal_protocols::draw::{Domain, Draw};
+use tribunal_simulator::plan::{Driver, Plan};
+use tribunal_simulator::runtime::sim::{Choice, End, Settings, Simulation, plain};
 
 const NODES: usize = 5;
 /// The number of messages in one iteration of the echo designs.
@@ -119,7 +119,8 @@ fn echo_on_the_plain_loop() -> u64 {
 
 #[cfg(madsim)]
 fn echo_on_madsim() -> u64 {
-    let (cluster, end) = tribunal::runtime::sim::madsim::run(echo_cluster(), 1, &|| false);
+    let (cluster, end) =
+        tribunal_simulator::runtime::sim::madsim::run(echo_cluster(), 1, &|| false);
     assert_eq!(end, End::EventsMax);
     cluster.stats.packets
 }

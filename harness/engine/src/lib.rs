@@ -7,7 +7,6 @@
 
 #![allow(missing_docs, reason = "the crate is internal")]
 
-pub mod compat;
 pub mod conclude;
 pub mod driver;
 pub mod investigate;
@@ -20,7 +19,3 @@ pub mod subject;
 pub mod util;
 
 pub use tribunal_histories::stored;
-
-// Released paths.
-#[doc(hidden)]
-pub use self::{compat::nemesis, run::system};

@@ -16,13 +16,13 @@ use std::panic::catch_unwind;
 use std::process::ExitCode;
 
 use tribunal::cli::exit::Exit;
-use tribunal::command::program_is;
-use tribunal::runner::{Registration, Runner, register};
 use tribunal_checkers::properties::{PropertyInfo, common, raft};
+use tribunal_engine::util::command::program_is;
 use tribunal_protocols::any::implementation;
 use tribunal_protocols::bugs::Bug;
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::runner::{Registration, Runner, register};
 
 /// The properties that hold for any replicated log with one leader for each ballot, and so for Sequence Paxos too. Its
 /// entries have no terms.

@@ -24,9 +24,6 @@ use crate::replay::{ReplayError, record, replay};
 use crate::runner::NoSteps;
 use crate::shrink::shrink;
 
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Inquiry;
-
 /// A search to run, for any protocol.
 #[derive(Clone, Debug)]
 pub struct ExploreRequest {
@@ -314,9 +311,6 @@ pub fn why_cut(cut: &Cut) -> String {
         }
     }
 }
-
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::inquire;
 
 /// Serves the states to a browser, each with a drawing of the steps that lead to it.
 #[cfg(feature = "stateright")]

@@ -10,14 +10,10 @@
 //!
 //! `use tribunal_simulator::prelude::*` has what an actor needs. This crate is internal: depend on `tribunal`. Only
 //! what that re-exports is stable.
-//!
-//! The modules [`plan`], [`runner`], [`replay`], [`judge`](mod@judge) and [`nemesis`] are for programs that add their
-//! own protocols to the `tribunal` command line.
 
 pub mod calls;
 #[doc(hidden)]
 pub mod claim;
-mod compat;
 mod conditions;
 // `tribunal` re-exports this module together with the function of the same name.
 #[doc(hidden)]
@@ -38,7 +34,6 @@ mod smaller;
 pub mod steps;
 pub mod testing;
 
-pub use compat::*;
 pub use testing::asynchronous::{self, SimulateAsync, simulate_async};
 #[cfg(feature = "html")]
 pub use testing::page_of;

@@ -36,9 +36,6 @@ const PAIRS_MAX: usize = 64;
 /// A callback that gets the progress of a search, and ends the search by returning a reason.
 pub type Watch<'a> = &'a mut dyn FnMut(&Progress) -> Option<String>;
 
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Nearest;
-
 /// Returns the widest scope in which there is certainly no shorter failure, or `None` if not even the narrowest was
 /// searched completely.
 pub fn shortest_within(searches: &[SearchReport]) -> Option<MessageScope> {

@@ -45,9 +45,6 @@ pub enum ReplayError {
     NotEnabled(usize, String),
 }
 
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Moment;
-
 /// The result of a replay.
 #[derive(Debug)]
 pub struct Replayed {

@@ -32,9 +32,6 @@ use process::{Place, Role};
 use settings::Settings;
 use workload::Workload;
 
-#[doc(hidden)]
-pub use crate::compat::system::*;
-
 /// Begins an audit of a program, which is usually `env!("CARGO_BIN_EXE_name")`. `S` is the model that its clients must
 /// see.
 pub fn audit<S: Spec>(program: impl Into<PathBuf>) -> Audit<S> {

@@ -5,10 +5,6 @@
 
 use crate::staged::Staged;
 
-/// The former name of [`SearchPreset`].
-#[deprecated(note = "renamed to `SearchPreset`")]
-pub type Expedition = SearchPreset;
-
 /// A recommended search, which ends within two minutes on two cores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SearchPreset {

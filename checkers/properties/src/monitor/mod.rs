@@ -211,10 +211,6 @@ impl Monitor {
         }
     }
 
-    /// Does nothing.
-    #[deprecated(note = "a search stores each memory once, in its own tables")]
-    pub fn share(&mut self) {}
-
     /// Returns what each node showed last.
     #[doc(hidden)]
     pub fn views(&self) -> &[Arc<PreviousView>] {

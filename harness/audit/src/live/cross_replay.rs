@@ -11,8 +11,6 @@ use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
 use tribunal_simulator::replay::{ObservedCluster, ReplayError, setup_of};
 
-#[expect(deprecated, reason = "earlier releases had these names here")]
-pub use crate::compat::{Agreement, Performer};
 use crate::live::{ClusterOptions, scripted};
 
 /// Where the nodes run that are compared with `Cluster`.

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use openraft::{BasicNode, LogIdOptionExt};
-use tribunal::draw::{Domain, Draw};
 use tribunal_histories::NodeId;
 use tribunal_protocols::actor::{Answer, Request};
 use tribunal_protocols::contract::Configuration;
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::state_machine::{Action, Output};
 
 use crate::types::node_of;

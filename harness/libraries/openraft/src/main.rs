@@ -23,10 +23,10 @@ use std::panic::catch_unwind;
 use std::process::ExitCode;
 
 use tribunal::cli::exit::Exit;
-use tribunal::command::program_is;
-use tribunal::runner::{Execution, Registration, Runner, register};
 use tribunal_checkers::properties::{PropertyInfo, raft};
+use tribunal_engine::util::command::program_is;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::runner::{Execution, Registration, Runner, register};
 
 /// The properties of Raft that can be checked with what openraft shows. A term together with its leader's name counts
 /// as a term, because in this release a term may have several leaders.

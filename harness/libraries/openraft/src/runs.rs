@@ -6,17 +6,17 @@
 
 use std::collections::BTreeSet;
 
-use tribunal::audit::drive::{self, End};
-use tribunal::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
-use tribunal::nemesis::{Capability, Nemesis, Pace};
-use tribunal::plan::Plan;
-use tribunal::replay;
-use tribunal::runner::{PlanError, SeededSystem};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::Monitor;
+use tribunal_engine::judge::outcomes::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_engine::plan::nemesis::{Capability, Nemesis, Pace};
+use tribunal_engine::run::system::drive::{self, End};
 use tribunal_histories::Trace;
 use tribunal_histories::trace::{TRACE_VERSION, TraceHeader};
 use tribunal_protocols::contract::Configuration;
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::replay;
+use tribunal_simulator::runner::{PlanError, SeededSystem};
 
 use crate::config::Config;
 use crate::system::System;

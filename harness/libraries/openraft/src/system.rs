@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use madsim::runtime::{NodeHandle, Runtime};
 use openraft::{BasicNode, SnapshotPolicy};
-use tribunal::audit::subject::Completion;
-use tribunal::audit::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
-use tribunal::generator::Invocation;
-use tribunal::nemesis::{Grudge, PacketRates};
 use tribunal_checkers::properties::Monitor;
+use tribunal_engine::plan::generator::Invocation;
+use tribunal_engine::plan::nemesis::{Grudge, PacketRates};
+use tribunal_engine::run::system::Completion;
+use tribunal_engine::run::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
 use tribunal_histories::{Cause, Kind, NodeId, Value};
 use tribunal_protocols::actor::Request;
 use tribunal_protocols::contract::Recorded;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use openraft::LogIdOptionExt;
 use tokio::sync::Notify;
-use tribunal::audit::RunLog;
-use tribunal::draw::{Domain, Draw};
-use tribunal::generator::Call;
-use tribunal::nemesis::{Grudge, PacketRates};
-use tribunal::runtime::sim::RunStats;
 use tribunal_checkers::properties::Monitor;
+use tribunal_engine::plan::generator::Call;
+use tribunal_engine::plan::nemesis::{Grudge, PacketRates};
+use tribunal_engine::run::system::RunLog;
 use tribunal_histories::{Cause, LogRecord, LogView, Logs, NodeId, Observation, Role, View};
 use tribunal_protocols::actor::Request;
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::state_machine::Output;
+use tribunal_simulator::runtime::sim::RunStats;
 
 use crate::config::{Config, Misuse};
 use crate::disk::{Disk, Snapshot, State};

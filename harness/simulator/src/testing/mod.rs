@@ -89,7 +89,6 @@ use tribunal_protocols::explored::Explored;
 use tribunal_protocols::quorum::NODES_MAX;
 
 use crate::calls::Calls;
-use crate::compat::conclusion::Conclusion;
 use crate::plan::Plan;
 use crate::runner::{private_protocol_of, protocol_of, runner};
 use crate::runtime::sim;
@@ -358,7 +357,7 @@ impl Simulate {
             accepted: &self.accepted,
         };
         let conclusion = test.run(seeds, stored)?;
-        Ok(Covered(Conclusion::wrap(conclusion, what)))
+        Ok(Covered { conclusion, what })
     }
 
     /// Runs all seeds, and panics if one fails. That seed is added to `tribunal-regressions.txt`, and runs first from then

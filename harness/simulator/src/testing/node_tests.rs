@@ -170,7 +170,7 @@ fn correct_nodes_pass_whatever_they_show() {
         .seeds(0..30)
         .run()
         .unwrap();
-    let evidence = &covered.conclusion().totals.evidence;
+    let evidence = &covered.conclusion.totals.evidence;
     assert!(evidence.effect(Effect::ChangesLost) > Some(0), "{covered}");
     assert!(
         covered.to_string().contains("3 cluster properties hold"),

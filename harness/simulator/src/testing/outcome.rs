@@ -4,12 +4,10 @@ use std::fmt;
 use std::ops::Deref;
 
 use tribunal_engine::conclude::verdict::Status;
-use tribunal_engine::conclude::{Decision, Doubt};
+use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
 use tribunal_histories::SortedSet;
 use tribunal_report::Report;
 use tribunal_report::terminal::{self, Detail};
-
-use crate::compat::conclusion::Conclusion;
 
 /// Renders a report as the command line does with `--verbose`, because a test cannot be asked for more.
 pub(super) fn text_of(report: &Report<'_>) -> String {
@@ -18,23 +16,23 @@ pub(super) fn text_of(report: &Report<'_>) -> String {
 
 /// What the runs of a passed test covered. It prints as the summary that `tribunal simulate` ends with.
 #[derive(Clone, Debug)]
-pub struct Covered(pub(super) Conclusion);
+pub struct Covered {
+    pub(super) conclusion: Conclusion,
+    /// What ran, in words.
+    pub(super) what: String,
+}
 
 impl Covered {
     /// Returns the number of runs.
     pub fn runs(&self) -> u64 {
-        self.0.totals.runs
-    }
-
-    /// Returns everything that was counted.
-    pub fn conclusion(&self) -> &Conclusion {
-        &self.0
+        self.conclusion.totals.runs
     }
 }
 
 impl fmt::Display for Covered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.text())
+        let report = Report::of_sweep("", &self.what, &self.conclusion, Vec::new());
+        f.write_str(&text_of(&report))
     }
 }
 

@@ -7,14 +7,10 @@ use crate::support::says;
 
 #[cfg(madsim)]
 mod under_madsim {
-    use tribunal::cross_replay::ReplayBackend;
-    use tribunal::cross_replay::cross_replay;
-    use tribunal::experiment::Experiment;
-    use tribunal::plan::Plan;
-    use tribunal::runner::runner;
-    use tribunal::runtime::sim::scripted;
-    use tribunal::scenario::trace_of;
+    use tribunal_audit::live::cross_replay::ReplayBackend;
+    use tribunal_audit::live::cross_replay::cross_replay;
     use tribunal_checkers::Limits;
+    use tribunal_engine::subject::Subject;
     use tribunal_histories::Trace;
     use tribunal_protocols::Step;
     use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -22,6 +18,10 @@ mod under_madsim {
     use tribunal_protocols::raft::{Config, Raft};
     use tribunal_protocols::registry::{PROTOCOLS, Protocol};
     use tribunal_protocols::scenario::SCENARIOS;
+    use tribunal_simulator::plan::Plan;
+    use tribunal_simulator::runner::runner;
+    use tribunal_simulator::runtime::sim::scripted;
+    use tribunal_simulator::scenario::trace_of;
 
     fn agree(trace: &Trace, what: &str) {
         let protocol = Protocol::named(&trace.header.protocol).unwrap();

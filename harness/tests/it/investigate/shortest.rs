@@ -2,19 +2,19 @@
 
 use std::fs;
 
-use tribunal::experiment::Experiment;
-use tribunal::explore::{ExploreRequest, explore_protocol};
-use tribunal::nearest::{shorten, shortest_within, until};
-use tribunal::plan::Plan;
-use tribunal::replay::replay;
-use tribunal::runner::runner;
-use tribunal::shrink::{Shrunk, shrink};
 use tribunal_checkers::Limits;
+use tribunal_engine::subject::Subject;
 use tribunal_exploration::{Budget, MessageScope, Reductions, Strategy, Timeouts};
 use tribunal_histories::{Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
+use tribunal_simulator::explore::{ExploreRequest, explore_protocol};
+use tribunal_simulator::nearest::{shorten, shortest_within, until};
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::replay::replay;
+use tribunal_simulator::runner::runner;
+use tribunal_simulator::shrink::{Shrunk, shrink};
 
 use crate::support::invocation::Place;
 

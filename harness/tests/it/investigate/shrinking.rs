@@ -1,17 +1,17 @@
 //! A shrunk failure shows its cause: a correct cluster that takes the same steps does not fail.
 
-use tribunal::experiment::Experiment;
-use tribunal::judge::{LIVENESS, violated_by};
-use tribunal::mutation;
-use tribunal::plan::Plan;
-use tribunal::runner::runner;
-use tribunal::runtime::sim::RunObserver;
-use tribunal::shrink::shrink;
+use tribunal::cli::mutation;
 use tribunal_checkers::{Answer, CheckRequest, Limits, check_history};
+use tribunal_engine::judge::outcomes::{LIVENESS, violated_by};
+use tribunal_engine::subject::Subject;
 use tribunal_histories::{BuildOptions, History, Trace};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::cluster::Setup;
 use tribunal_protocols::registry::{Protocol, implementation_of};
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::runner::runner;
+use tribunal_simulator::runtime::sim::RunObserver;
+use tribunal_simulator::shrink::shrink;
 
 use crate::support::invocation::Place;
 use crate::support::on_two_threads;

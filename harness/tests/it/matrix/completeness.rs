@@ -29,7 +29,6 @@ const SUBJECTS: &[(&str, &str)] = &[
 const WRAPPERS: &[&str] = &[
     "audit/src/server/real_time.rs",
     "src/cli/run/simulate/export.rs",
-    "engine/src/compat/experiment.rs",
     "engine/src/driver/subtotal/outline.rs",
     "engine/src/investigate/regression/excuse.rs",
     "simulator/src/explore/deep.rs",

@@ -162,7 +162,7 @@ fn the_architecture_matches_the_folders() {
         let path = entry.unwrap().path();
         let name = path.file_stem().unwrap().to_str().unwrap();
         assert!(
-            picture.contains(name) || ["compat", "lib", "util"].contains(&name),
+            picture.contains(name) || ["lib", "util"].contains(&name),
             "the picture lacks {name}"
         );
     }

@@ -1,12 +1,12 @@
 //! A run that reaches its limit of events. Its cluster is healed, and must then answer.
 
-use tribunal::generator::{Call, Generator, once};
-use tribunal::nemesis::Nemesis;
-use tribunal::orchestrator::Orchestrator;
-use tribunal::runtime::sim::{Choice, End, Settings, Simulation, Unanswered, plain};
+use tribunal_engine::plan::generator::{Call, Generator, once};
+use tribunal_engine::plan::nemesis::Nemesis;
+use tribunal_engine::run::orchestrator::Orchestrator;
 use tribunal_histories::Value;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::contract::Configuration;
+use tribunal_simulator::runtime::sim::{Choice, End, Settings, Simulation, Unanswered, plain};
 
 use crate::simulate::conformance::probe::{Probe, Probes};
 

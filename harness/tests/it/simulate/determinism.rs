@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use tribunal::experiment::Experiment;
-use tribunal::plan::Driver;
-use tribunal::replay::replay;
-use tribunal::runner::runner;
+use tribunal_engine::subject::Subject;
 use tribunal_histories::{Digest, EventRecord, Trace};
+use tribunal_simulator::plan::Driver;
+use tribunal_simulator::replay::replay;
+use tribunal_simulator::runner::runner;
 
 use super::{WORKLOADS, plan, run};
 use crate::support::on_two_threads;

@@ -1,7 +1,7 @@
 //! A campaign makes many runs in one process, so no run may leave memory behind.
 
-use tribunal::plan::{Driver, Plan};
-use tribunal::workload::Options;
+use tribunal_engine::plan::workload::Options;
+use tribunal_simulator::plan::{Driver, Plan};
 
 use super::{plan, run};
 use crate::support::invocation::Ended;

@@ -14,9 +14,9 @@ mod spread;
 mod standstills;
 mod transactions;
 
-use tribunal::experiment::Experiment;
-use tribunal::judge::Outcomes;
-use tribunal::plan::{Driver, Plan};
+use tribunal_engine::judge::outcomes::Outcomes;
+use tribunal_engine::subject::Subject;
+use tribunal_simulator::plan::{Driver, Plan};
 
 const WORKLOADS: [&str; 3] = ["register", "kv", "append"];
 

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use tribunal::judge::{LINEARIZABILITY, Outcomes};
-use tribunal::plan::Plan;
-use tribunal::runner::runner;
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::properties_for;
+use tribunal_engine::judge::outcomes::{LINEARIZABILITY, Outcomes};
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::runner::runner;
 
 use super::run;
 use crate::support::on_two_threads;

@@ -1,11 +1,11 @@
 //! Transactions on our own clusters have the promised isolation. Every planted bug breaks the level that the registry
 //! names, and no weaker one.
 
-use tribunal::judge::{Outcomes, broken_isolation};
-use tribunal::nemesis::Selection;
-use tribunal::plan::Plan;
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::{Answer, CheckRequest, check_history};
+use tribunal_engine::judge::outcomes::{Outcomes, broken_isolation};
+use tribunal_engine::plan::nemesis::Selection;
+use tribunal_simulator::plan::Plan;
 
 use super::run;
 use crate::support::on_two_threads;

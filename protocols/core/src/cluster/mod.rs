@@ -97,10 +97,6 @@ impl Cluster {
         cluster
     }
 
-    /// Does nothing.
-    #[deprecated(note = "a search keeps its own tables of transitions")]
-    pub fn cache_transitions(&mut self) {}
-
     /// Returns the protocol of the nodes.
     pub fn protocol(&self) -> &'static dyn Implementation {
         self.fixed.protocol

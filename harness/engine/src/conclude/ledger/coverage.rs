@@ -187,6 +187,7 @@ mod tests {
     use tribunal_histories::Value;
 
     use super::*;
+    use crate::judge::obligation::Unmet;
     use crate::plan::nemesis::Selection;
     use crate::plan::workload::{Entry, System};
     use crate::run::coverage::{FaultCoverage, NodeCoverage, Operations};
@@ -228,9 +229,10 @@ mod tests {
         let mut sum = Coverage::default();
         (0..).zip(runs).for_each(|(seed, run)| sum.add(seed, run));
         let describe_node = |seed, node: NodeId| (node.to_string(), format!("see {seed}"));
-        let gaps = sum.gaps(demands, &describe_node);
-        gaps.into_iter()
-            .map(|gap| format!("{}: {}\n", gap.topic, gap.text))
+        let open = Unmet::among(&rows(&sum, demands, &[], &describe_node));
+        open.iter()
+            .filter(|unmet| unmet.need == Need::Required)
+            .filter_map(|unmet| Some(format!("{}: {unmet}\n", unmet.obligation().topic()?)))
             .collect()
     }
 

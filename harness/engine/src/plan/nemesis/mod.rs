@@ -91,8 +91,5 @@ pub use triggers::{
 };
 pub(crate) use triggers::{FaultProfile, Request};
 
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Strikes;
-
 #[cfg(test)]
 mod tests;

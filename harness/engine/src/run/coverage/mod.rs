@@ -27,10 +27,6 @@ pub(crate) use watch::CoverageWatch;
 
 pub use crate::plan::workload::transactions::WRITING_TRANSACTION;
 
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Whereabouts;
-pub use crate::compat::gaps::Gap;
-
 /// What one run, or several, covered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound(deserialize = "'de: 'static"))]

@@ -14,10 +14,6 @@ use crate::plan::script::Hold;
 pub struct RunLog {
     /// The time of the next event, in nanoseconds since the start. `None` if there is no time.
     pub now_ns: Option<u64>,
-    /// Rewrites the text of each fault.
-    #[deprecated(note = "use `RunLog::set_node_names`")]
-    #[doc(hidden)]
-    pub named: Option<fn(&str) -> String>,
     node_names: NodeNames,
     /// The history that clients saw, and what the nemesis did.
     events: Vec<EventRecord>,
@@ -94,8 +90,6 @@ impl RunLog {
     #[doc(hidden)]
     pub fn record(&mut self, fault: &Fault) {
         let text = fault.describe(self.node_names);
-        #[expect(deprecated, reason = "the field keeps working")]
-        let text = self.named.map_or(text.clone(), |rewrite| rewrite(&text));
         self.note(fault.name(), &text, recorded::fault_fields(fault));
 
         let now_us = self.now_ns.unwrap_or_default() / 1_000;

@@ -21,6 +21,3 @@ pub use crate::run::feedback::{Feedback, Profile};
 pub use crate::run::step_coverage::StepCoverage;
 pub use corpus::{CORPUS_VERSION, Corpus, Searched};
 pub(crate) use turns::{Guide, Turn};
-
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Situations;

@@ -70,6 +70,3 @@ pub fn run(mut cluster: Simulation, driver: Driver, stop: &dyn Fn() -> bool) -> 
         }
     }
 }
-
-#[expect(deprecated, reason = "a released path")]
-pub use crate::compat::aliases::Tally;

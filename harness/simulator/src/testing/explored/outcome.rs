@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use tribunal_checkers::explore::Progress;
 use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::run::events::Story;
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::Cut;
+use tribunal_exploration::Progress;
 use tribunal_histories::{Logs, Trace};
 use tribunal_protocols::Cluster;
 use tribunal_protocols::actor::HAS_NO_TIME;

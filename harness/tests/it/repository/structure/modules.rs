@@ -2,7 +2,7 @@
 //!
 //! Only siblings are compared, and a module includes its descendants. If `server/config/file.rs` names
 //! `crate::server::cluster::Node`, then `server::config` depends on `server::cluster`. Imports are followed to
-//! the definition, so it makes no difference if `server` re-exports `Node`. Tests and `compat` do not count.
+//! the definition, so it makes no difference if `server` re-exports `Node`. Tests do not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -211,9 +211,6 @@ pub(crate) fn graph(src: &Path) -> Graph {
 
     let mut graph = Graph::new();
     for (user, module) in &modules.0 {
-        if user.iter().any(|part| part == "compat") {
-            continue;
-        }
         for path in &module.paths {
             if let Some(used) = modules.resolve(user, path, 5)
                 && let Some(depth) = user.iter().zip(&used).position(|(one, other)| one != other)

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use tribunal::generator::{Call, once, seq, sleep};
-use tribunal::nemesis::{DiskLoss, Fault, Nemesis};
-use tribunal::orchestrator::Orchestrator;
-use tribunal::plan::Driver;
-use tribunal::runtime::sim::{Choice, End, Settings, Simulation, run};
+use tribunal_engine::plan::generator::{Call, once, seq, sleep};
+use tribunal_engine::plan::nemesis::{DiskLoss, Fault, Nemesis};
+use tribunal_engine::run::orchestrator::Orchestrator;
 use tribunal_histories::{EventRecord, Kind, NodeId, Process, Value};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::contract::Configuration;
+use tribunal_simulator::plan::Driver;
+use tribunal_simulator::runtime::sim::{Choice, End, Settings, Simulation, run};
 
 use super::probe::{Probe, Probes};
 use super::{Runtime, Step, conforms, holds};
@@ -55,7 +55,7 @@ impl Simulator {
         }
 
         let threads = questions.len();
-        let faults = Nemesis::scripted(faults);
+        let faults = Nemesis::from_script(faults);
         let orchestrator = Orchestrator::new(seq(questions), seq([]), threads, self.seed, faults);
         let setup = Setup::of::<Probe>(Probes::of(2), SyncMode::Explicit);
         Simulation::new(&setup, settings, orchestrator, false)

@@ -1,5 +1,4 @@
-//! The progress of a search of small clusters, which `tribunal-exploration` makes. The type is here because programs
-//! for the first release import it from here.
+//! The progress of a search.
 
 use std::time::Duration;
 
