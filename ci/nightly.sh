@@ -134,7 +134,7 @@ run_step() {
         ;;
     states) ci/tests/exploration.sh "$TRIBUNAL" ${QUICK:+short} ;;
     workers) ci/tests/workers.py "$TRIBUNAL" ${QUICK:+short} ;;
-    searches) tribunal explore "$(size all gossip)" --all-searches --time 30m ;;
+    searches) if [ -n "${QUICK:-}" ]; then tribunal explore gossip --all-searches; else tribunal explore all --all-searches --budget 1h; fi ;;
     long-searches) ci/tests/long-searches.sh "$TRIBUNAL" ;;
     reductions) ci/tests/reductions.sh "$TRIBUNAL" "$(size 1 20)" ;;
     shortest) ci/bench/shortest.sh "$TRIBUNAL" ;;

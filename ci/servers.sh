@@ -40,7 +40,7 @@ audit() {
     number=$((number + 1))
     printf '%2d  %s … ' $number "$*"
     # Nobody reads the failures, so they need not be small.
-    if "$tribunal" audit "$@" --out "$out" --expect "$expected" --shrink off >"$out/answer" 2>"$out/notes"; then
+    if "$tribunal" audit "$@" --out-dir "$out" --expect "$expected" --shrink off >"$out/answer" 2>"$out/notes"; then
         echo "$expected as expected, in $((SECONDS - began)) s"
         jq --raw-output '.conclusion | "    \(.what)", "    effects: \(.effects // empty)"' "$out/latest/verdict.json"
     else
@@ -50,7 +50,7 @@ audit() {
     fi
 }
 # The same for isolation levels, which need no faults.
-levels() { audit "$@" --nemesis none --time-limit 8 --concurrency 6 --rate 200; }
+levels() { audit "$@" --faults none --time-limit 8 --clients 6 --rate 200; }
 
 # The same where servers speak German.
 german() {
@@ -76,7 +76,7 @@ planted() {
 still_fails() {
     local file
     for file; do
-        TRIBUNAL_SHRINK=off exits '0|1|2' "$tribunal" replay "$file" --out "$out" >"$out/answer"
+        TRIBUNAL_SHRINK=off exits '0|1|2' "$tribunal" replay "$file" --out-dir "$out" >"$out/answer"
         grep 'still fails' "$out/answer" || failed+=("$file")
     done
 }
@@ -111,35 +111,35 @@ membership() {
 ceph() {
     ci/install.sh ceph
     audit valid ceph --seeds 0..3
-    planted PX1 ceph --nemesis none # agreement
+    planted PX1 ceph --faults none # agreement
 }
 
 etcd() {
     ci/install.sh etcd
     audit valid etcd --self-test
     audit valid etcd --nodes 5 --time-limit 60
-    audit valid etcd --workload kafka --nemesis disk --time-limit 20
-    audit valid etcd --nemesis wipe --time-limit 10
-    audit valid etcd/membership --nemesis membership --time-limit 20 --rate 20 --seed 0
-    audit invalid etcd/serializable --nemesis partition --time-limit 20 --seeds 0..5
-    audit valid etcd/serializable --nemesis partition --time-limit 20 --workload txn-rw-register \
-        --max-txn-length 1 --consistency-models strong-session-serializable
-    audit invalid etcd/lock --nemesis pause --time-limit 20 --seeds 0..5
-    audit valid etcd/fenced-lock --nemesis pause --time-limit 20 --seeds 0..2
+    audit valid etcd --workload kafka --faults disk --time-limit 20
+    audit valid etcd --faults wipe --time-limit 10
+    audit valid etcd/membership --faults membership --time-limit 20 --rate 20 --seed 0
+    audit invalid etcd/serializable --faults partition --time-limit 20 --seeds 0..5
+    audit valid etcd/serializable --faults partition --time-limit 20 --workload txn-rw-register \
+        --max-txn-length 1 --level strong-session-serializable
+    audit invalid etcd/lock --faults pause --time-limit 20 --seeds 0..5
+    audit valid etcd/fenced-lock --faults pause --time-limit 20 --seeds 0..2
     # Debian's etcd is 3.4.23, whose watches have known bugs (docs/findings.md).
     audit invalid etcd/watch --seeds 0..5
-    audit valid etcd/watch --set watches=none --nemesis partition --time-limit 8
+    audit valid etcd/watch --set watches=none --faults partition --time-limit 8
 }
 
 mariadb() {
     ci/install.sh mariadb galera
     audit valid mariadb --self-test
-    levels valid mariadb/read-committed --consistency-models strong-read-committed
-    levels invalid mariadb/repeatable-read --consistency-models snapshot-isolation
-    levels valid mariadb/repeatable-read --set snapshot=ON --consistency-models strong-snapshot-isolation
-    audit valid mariadb/serializable --consistency-models strict-serializable --nemesis disk --time-limit 12
-    audit valid mariadb/galera --nemesis kill:all --time-limit 6 --rate 20 --seed 0
-    violates set-full mariadb/galera --set flush=0 --nemesis kill:all --time-limit 6 --rate 20 --seeds 0..3
+    levels valid mariadb/read-committed --level strong-read-committed
+    levels invalid mariadb/repeatable-read --level snapshot-isolation
+    levels valid mariadb/repeatable-read --set snapshot=ON --level strong-snapshot-isolation
+    audit valid mariadb/serializable --level strict-serializable --faults disk --time-limit 12
+    audit valid mariadb/galera --faults kill:all --time-limit 6 --rate 20 --seed 0
+    violates set-full mariadb/galera --set flush=0 --faults kill:all --time-limit 6 --rate 20 --seeds 0..3
 }
 
 mysql() {
@@ -150,17 +150,17 @@ mysql() {
 
 nats() {
     ci/install.sh nats
-    audit valid nats --nemesis kill,pause --time-limit 20
-    audit valid nats --nemesis wipe --time-limit 20 --rate 30
-    audit invalid nats --nemesis disk --time-limit 20 --seeds 0..5
+    audit valid nats --faults kill,pause --time-limit 20
+    audit valid nats --faults wipe --time-limit 20 --rate 30
+    audit invalid nats --faults disk --time-limit 20 --seeds 0..5
 }
 
 ovsdb() {
     ci/install.sh ovsdb
     audit valid ovsdb --seeds 0..3
-    audit valid ovsdb/membership --nemesis membership --time-limit 20 --rate 20 --seed 0
-    audit invalid ovsdb/local --nemesis partition --budget 10m
-    planted RI4 ovsdb --nemesis none # log-matching
+    audit valid ovsdb/membership --faults membership --time-limit 20 --rate 20 --seed 0
+    audit invalid ovsdb/local --faults partition --budget 10m
+    planted RI4 ovsdb --faults none # log-matching
     still_fails harness/examples/subjects/ovsdb/regressions/*.txt
     python3 harness/examples/subjects/ovsdb/reproduce/paused_server.py
 }
@@ -168,29 +168,29 @@ ovsdb() {
 postgres() {
     ci/install.sh postgres patroni locales
     audit valid postgres --self-test
-    levels valid postgres/read-committed --consistency-models strong-read-committed
-    levels invalid postgres/read-committed --consistency-models snapshot-isolation
-    levels valid postgres/repeatable-read --consistency-models strong-snapshot-isolation
-    levels invalid postgres/repeatable-read --consistency-models serializable
-    levels valid postgres/serializable --consistency-models strict-serializable
-    audit valid postgres/serializable --workload bank,long-fork --nemesis none --time-limit 4 --concurrency 6 --rate 100
-    german levels valid postgres/serializable --consistency-models strict-serializable --keys 2
-    audit valid postgres/serializable --workload set --nemesis disk --time-limit 10
-    audit invalid postgres/serializable --set fsync=off --workload set --nemesis disk --time-limit 20 --seeds 0..5
+    levels valid postgres/read-committed --level strong-read-committed
+    levels invalid postgres/read-committed --level snapshot-isolation
+    levels valid postgres/repeatable-read --level strong-snapshot-isolation
+    levels invalid postgres/repeatable-read --level serializable
+    levels valid postgres/serializable --level strict-serializable
+    audit valid postgres/serializable --workload bank,long-fork --faults none --time-limit 4 --clients 6 --rate 100
+    german levels valid postgres/serializable --level strict-serializable --keys 2
+    audit valid postgres/serializable --workload set --faults disk --time-limit 10
+    audit invalid postgres/serializable --set fsync=off --workload set --faults disk --time-limit 20 --seeds 0..5
     audit valid postgres/maintenance --seeds 0..2
     # A cut takes at most half of the time limit, and this one has to outlast a lock of 20 seconds.
-    audit invalid postgres/asynchronous --nemesis partition:primaries --time-limit 60 --rate 20 --seeds 0..5
+    audit invalid postgres/asynchronous --faults partition:primaries --time-limit 60 --rate 20 --seeds 0..5
     # Debian's Patroni is 3.0.2, in which an old primary may take the lock of the new one (docs/findings.md).
-    audit invalid postgres/patroni --nemesis partition:primaries --time-limit 30 --seeds 5..30
+    audit invalid postgres/patroni --faults partition:primaries --time-limit 30 --seeds 5..30
 }
 
 pysyncobj() {
     ci/install.sh pysyncobj
     local PATH=$PWD/target/tools/pysyncobj/bin:$PATH
     audit valid pysyncobj --seeds 0..3
-    planted RI4 pysyncobj --nemesis none # log-matching
+    planted RI4 pysyncobj --faults none # log-matching
     # In 0.3.17, installing a snapshot can lose writes (docs/findings.md).
-    violates RI6 pysyncobj/snapshots --nemesis packet --seeds 0..10 # state-machine-safety
+    violates RI6 pysyncobj/snapshots --faults packet --seeds 0..10 # state-machine-safety
     still_fails harness/examples/subjects/pysyncobj/regressions/*.txt
     python3 harness/examples/subjects/pysyncobj/reproduce/lost_write.py
 }
@@ -198,12 +198,12 @@ pysyncobj() {
 redis() {
     ci/install.sh redis
     audit valid redis --self-test
-    audit invalid redis/failover --nemesis partition --time-limit 12 --seeds 0..20
-    audit invalid redis/cluster --nemesis partition:primaries --time-limit 12
-    audit valid redis/cluster --set stay=yes --nemesis partition:primaries --time-limit 12
-    audit invalid redis/in-memory --nemesis kill --time-limit 5 --seed 0
-    audit valid redis/one-primary --nemesis kill,partition,disk --time-limit 20
-    audit invalid redis/one-primary --set fsync=everysec --nemesis disk --time-limit 20 --seeds 0..5
+    audit invalid redis/failover --faults partition --time-limit 12 --seeds 0..20
+    audit invalid redis/cluster --faults partition:primaries --time-limit 12
+    audit valid redis/cluster --set stay=yes --faults partition:primaries --time-limit 12
+    audit invalid redis/in-memory --faults kill --time-limit 5 --seed 0
+    audit valid redis/one-primary --faults kill,partition,disk --time-limit 20
+    audit invalid redis/one-primary --set fsync=everysec --faults disk --time-limit 20 --seeds 0..5
 }
 
 s3() {
@@ -222,15 +222,15 @@ sqlite() {
 zookeeper() {
     ci/install.sh zookeeper
     # Debian's ZooKeeper is 3.8.0, which can lose committed writes if a follower's synchronisation is interrupted.
-    audit valid zookeeper --nemesis pause,packet --time-limit 20 --seeds 1..3
+    audit valid zookeeper --faults pause,packet --time-limit 20 --seeds 1..3
     # Seed 0 holds no single threads, which can make a follower of 3.8.0 skip transactions (docs/findings.md).
-    audit valid zookeeper --workload broadcast --nemesis pause,packet --time-limit 20 --seed 0
+    audit valid zookeeper --workload broadcast --faults pause,packet --time-limit 20 --seed 0
     planted ZI3 zookeeper --workload broadcast # agreement
-    audit invalid zookeeper --nemesis disk --time-limit 20 --seeds 0..5
-    audit valid zookeeper/membership --workload broadcast --nemesis membership --time-limit 20 --rate 10 --seed 0
-    audit invalid zookeeper/local --nemesis partition --time-limit 12 --concurrency 2n --seeds 0..5
+    audit invalid zookeeper --faults disk --time-limit 20 --seeds 0..5
+    audit valid zookeeper/membership --workload broadcast --faults membership --time-limit 20 --rate 10 --seed 0
+    audit invalid zookeeper/local --faults partition --time-limit 12 --clients 2n --seeds 0..5
     # It comes with the Java that runs this one.
-    audit invalid file harness/examples/subjects/jvm/register.toml --nemesis partition --seeds 0..5 --real-time
+    audit invalid file harness/examples/subjects/jvm/register.toml --faults partition --seeds 0..5 --real-time
 }
 
 for server in "${servers[@]}"; do

@@ -17,7 +17,7 @@ check() {
     local crashed=$(($4 * $3 / 100)) expected=0 code=0 unique=()
     [ "$5" = late ] && expected=1
     [ "$6" = unique ] && unique=(--unique)
-    "$TRIBUNAL" generate --quiet --model "$1" --concurrency "$2" --crashed "$crashed" --ops "$4" --invalid "$5" \
+    "$TRIBUNAL" generate --quiet --model "$1" --clients "$2" --crashed "$crashed" --ops "$4" --invalid "$5" \
         "${unique[@]}" --seed "$number" -o "$files/history.jsonl"
     (
         ulimit -t 10

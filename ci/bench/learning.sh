@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Do seeds that learn find rare bugs sooner? For each bug, prints the median time to the first failure over twenty first
-# seeds, with `--learn off` and with `--learn on`. Runs use one processor; a search that finds nothing counts as its limit.
+# seeds, with `--guided off` and with `--guided on`. Runs use one processor; a search that finds nothing counts as its limit.
 # usage: ci/bench/learning.sh [PROTOCOL:BUG...]      (a number for BUG is a change in the build of ci/tests/mutants.sh)
 set -euo pipefail
 . "$(dirname "$0")/../lib.sh"
@@ -13,7 +13,7 @@ runs=$(mktemp -d)
 trap 'rm -rf "$runs"' EXIT
 limit=${LIMIT:-3}
 
-# The planted bugs that `--learn off` needs longest for.
+# The planted bugs that `--guided off` needs longest for.
 [ $# -gt 0 ] || set -- raft:{RF2,RF7,RF11,RF15,MC1,MC4,MC7,MC12,RD4,RD5,RD9,TR1} multi_paxos:MP17 membership:GM2 \
     zab:{ZB2,ZB10,ZB15,ZB16}
 
@@ -22,8 +22,8 @@ median() {
     local bug=(--bugs "$2")
     case $2 in [0-9]*) bug=() ;; esac
     for first in $(seq 1000000 1000000 20000000); do
-        TRIBUNAL_MUTANT=$2 quietly exits '0|1|2' "$TRIBUNAL" simulate "$1" "${bug[@]}" --learn "$3" --seeds "$first.." \
-            --budget "${limit}s" --jobs 1 --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" || exit
+        TRIBUNAL_MUTANT=$2 quietly exits '0|1|2' "$TRIBUNAL" simulate "$1" "${bug[@]}" --guided "$3" --seeds "$first.." \
+            --budget "${limit}s" --jobs 1 --runtime plain --check-determinism 0 --shrink off --expect invalid --out-dir "$runs" || exit
         jq .conclusion.elapsed_ms "$runs/latest/verdict.json"
         rm -rf "${runs:?}"/*
     done | sort -n | sed -n '10,11p' | awk '{ sum += $1 } END { print sum / 2 }'

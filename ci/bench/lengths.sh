@@ -77,9 +77,9 @@ row '10M register operations, a JSON array' $ten json register --unique
 row "10M register operations, Jepsen's log" $ten log register --unique
 row '10M register operations, one JSON object each' $ten operations register --unique
 row '10M register operations, CSV' $ten csv register --unique
-row '1M operations on a pool, one client' "$one" jsonl unordered-queue --unique --concurrency 1
-row '1M operations on a set, one client' "$one" jsonl linearizable-set --unique --concurrency 1
-row '1M operations on a FIFO queue, values repeat' "$one" jsonl fifo-queue --concurrency 10
-row '1M register operations, --follow' "$one" follow register --concurrency 10
-row '1M register operations, unique values, --follow' "$one" follow register --unique --concurrency 10
-row '1M operations on 50 keys, --follow' "$one" follow kv --keys 50 --concurrency 10
+row '1M operations on a pool, one client' "$one" jsonl unordered-queue --unique --clients 1
+row '1M operations on a set, one client' "$one" jsonl linearizable-set --unique --clients 1
+row '1M operations on a FIFO queue, values repeat' "$one" jsonl fifo-queue --clients 10
+row '1M register operations, --follow' "$one" follow register --clients 10
+row '1M register operations, unique values, --follow' "$one" follow register --unique --clients 10
+row '1M operations on 50 keys, --follow' "$one" follow kv --keys 50 --clients 10

@@ -62,12 +62,12 @@ for server in "${servers[@]}"; do
     choose "$server"
     own=$out/$server
     mkdir -p "$own/copy/0"
-    { time virtual=$(verdict "$own/virtual.txt" audit "${audit[@]}" --virtual-time --out "$own/virtual"); } 2>"$own/time"
+    { time virtual=$(verdict "$own/virtual.txt" audit "${audit[@]}" --virtual-time --out-dir "$own/virtual"); } 2>"$own/time"
 
     recorded=$own/virtual/latest/nodes/0
     identical=0
     for _ in $(seq "${REPLAYS:-10}"); do
-        case $(verdict "$own/replay.txt" replay "$recorded" --out "$own/replays") in
+        case $(verdict "$own/replay.txt" replay "$recorded" --out-dir "$own/replays") in
         valid | invalid) identical=$((identical + 1)) ;;
         esac
     done
@@ -79,7 +79,7 @@ for server in "${servers[@]}"; do
     fi
     # This comes last, because it may leave files that a world would see. Consul creates /tmp/consul-test.
     real=-
-    [ -n "${ONLY_VIRTUAL:-}" ] || real=$(verdict "$own/real.txt" audit "${audit[@]}" --real-time --out "$own/real")
+    [ -n "${ONLY_VIRTUAL:-}" ] || real=$(verdict "$own/real.txt" audit "${audit[@]}" --real-time --out-dir "$own/real")
     echo "| $server | $virtual | $real | $identical of ${REPLAYS:-10} | $snapshot |" \
         "$(awk '{ printf "%.1f", $1 + $2 }' "$own/time") |"
 done

@@ -28,13 +28,13 @@ while read -r protocol bug flags; do
   [ -n "$protocol" ] || continue
   # shellcheck disable=SC2086
   "$tribunal" simulate "$protocol" --bugs "$bug" $flags --runtime plain --seeds 0..400 --expect invalid \
-    --shrink off --quiet --check-determinism 0 --jobs 1 --out "$out/$bug" >/dev/null
+    --shrink off --quiet --check-determinism 0 --jobs 1 --out-dir "$out/$bug" >/dev/null
   found=$(printf '%s\n' "$out/$bug"/latest/failures/*/trace.full.jsonl | head -n 1)
   code=0
   TIMEFORMAT='%U %S'
-  { time json=$("$tribunal" explore --from "$found" -o "$out/$bug.jsonl" --states 300000 --time 10m \
+  { time json=$("$tribunal" explore --near "$found" -o "$out/$bug.jsonl" --max-states 300000 --budget 10m \
     --message-format json) || code=$?; } 2>"$out/time"
-  [ "$code" = 1 ] || { echo "$bug: explore --from ended with $code" >&2; exit 1; }
+  [ "$code" = 1 ] || { echo "$bug: explore --near ended with $code" >&2; exit 1; }
   code=0
   "$tribunal" replay "$out/$bug.jsonl" >/dev/null || code=$?
   [ "$code" = 1 ] || { echo "$bug: the shortest trace does not fail when it is replayed" >&2; exit 1; }

@@ -59,5 +59,5 @@ for count in 10000 100000; do
     row "registers, $count, one fault late" rw-register serializable --ops $count --invalid late --level snapshot-isolation
 done
 for level in read-committed read-atomic causal; do
-    row "lists, 103,000 by 708 clients, $level" list-append $level --ops 103000 --concurrency 708 --invalid late --level $level
+    row "lists, 103,000 by 708 clients, $level" list-append $level --ops 103000 --clients 708 --invalid late --level $level
 done

@@ -13,7 +13,7 @@ continuations=10
 
 # Prints the CPU-seconds of a command.
 cost() { { time "$@" >"$out/log" 2>&1; } 2>&1 | awk '{ print $1 + $2 }'; }
-audit() { cost "$1" audit etcd --nemesis partition --time-limit 8 --seed "$2" --out "$out/runs"; }
+audit() { cost "$1" audit etcd --faults partition --time-limit 8 --seed "$2" --out-dir "$out/runs"; }
 branch() { cost "$new" world "$out/copy/$1" --snapshot 3s --length 2s --continuations "$2"; }
 
 # Other seeds have overlapping faults and shorter runs, which the old version lacks.

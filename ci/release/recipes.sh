@@ -46,5 +46,5 @@ run 0 audit maelstrom --workload lin-kv --seeds 0..5 -- python3 "$python/lin_kv.
 sed 's/"messages": messages})/"messages": []})/' "$python/broadcast.py" >forgets.py
 cp "$python/maelstrom.py" .
 run 1 audit maelstrom --workload broadcast --seeds 0..5 --shrink off -- python3 forgets.py
-run 0 audit redis/one-primary --nemesis none --time-limit 3
-run 1 audit redis/in-memory --nemesis kill --time-limit 5 --shrink off
+run 0 audit redis/one-primary --faults none --time-limit 3
+run 1 audit redis/in-memory --faults kill --time-limit 5 --shrink off

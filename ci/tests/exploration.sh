@@ -13,7 +13,7 @@ trap 'rm -f "$expected" "$found"' EXIT
 most=$([ "${2:-}" = short ] && echo 250000 || echo 1000000000)
 awk -F'\t' -v most="$most" '$3 <= most' "$table" >"$expected"
 while IFS=$'\t' read -r protocol row _; do
-  json=$("$tribunal" explore "$protocol" --row "$row" --breaks 0 --threads 2 --message-format json --time 10m)
+  json=$("$tribunal" explore "$protocol" --search "$row" --breaks 0 --jobs 2 --message-format json --budget 10m)
   printf '%s\t%s\t%s\n' "$protocol" "$row" "$(jq .exploration.progress.distinct <<<"$json")"
 done <"$expected" >"$found"
 if [ "${2:-}" = --write ]; then
@@ -25,5 +25,5 @@ cat "$found"
 
 [ "${2:-}" != short ] || exit 0
 cut -f1 "$table" | sort -u | while read -r protocol; do
-  (ulimit -t 120 && "$tribunal" explore "$protocol" --threads 1)
+  (ulimit -t 120 && "$tribunal" explore "$protocol" --jobs 1)
 done

@@ -68,12 +68,12 @@ FILE
 cp "$server" "$folder/server"
 
 # The first node has everything, so that the others never go on without it.
-audit=("$tribunal" audit file "$folder/subject.toml" --out "$folder/runs" --accept-untested faults)
-"${audit[@]}" --time-limit 30 --nemesis partition,kill,pause
+audit=("$tribunal" audit file "$folder/subject.toml" --out-dir "$folder/runs" --accept-untested faults)
+"${audit[@]}" --time-limit 30 --faults partition,kill,pause
 holds '.conclusion.totals.faults | .partition > 0 and .kill > 0 and .pause > 0' "$folder/runs/latest/verdict.json"
 
 # An audit that is killed in the middle of a cut.
-"${audit[@]}" --time-limit 60 --nemesis partition >"$folder/killed" 2>&1 &
+"${audit[@]}" --time-limit 60 --faults partition >"$folder/killed" 2>&1 &
 running=$!
 rules() { for host in "${hosts[@]}"; do inside "$host" nft list tables; done; }
 for _ in $(seq 300); do

@@ -45,12 +45,12 @@ valid $libraries raft-rs-0.4.3 --set trusts_must_sync=false --seeds "$seeds"
 valid $libraries raft-rs-0.6.0 --seeds "$some"
 
 # raft-rs 0.4.3: lease reads without check_quorum. Later releases refuse that; with check_quorum they are right.
-lease=(--nemesis "packet,partition,kill" --schedule latency --set reads=lease)
+lease=(--faults "packet,partition,kill" --schedule latency --set reads=lease)
 invalid $libraries raft-rs-0.4.3 "${lease[@]}" --set check_quorum=false --set trusts_must_sync=false --seeds 0..100
 valid $libraries raft-rs-0.7.0 "${lease[@]}" --set check_quorum=true --seeds "$seeds"
 
 # openraft 0.9.24: an entry is acknowledged without a quorum (#1802).
-quorum=(--nodes 7 --nemesis "partition,packet" --rate 1000 --concurrency 20 --ops 400)
+quorum=(--nodes 7 --faults "partition,packet" --rate 1000 --clients 20 --ops 400)
 invalid tribunal-openraft-0-9-24 openraft-0.9.24 "${quorum[@]}" --seeds 0..50
 valid tribunal-openraft openraft-0.9.25 "${quorum[@]}" --seeds "0..$((count / 10))"
 

@@ -9,7 +9,7 @@ search=("$@")
 [ $# -gt 0 ] || search=(primary-backup --search 2-crashes)
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
-common=(--threads 1 --out "$place/runs" --message-format json)
+common=(--jobs 1 --out-dir "$place/runs" --message-format json)
 
 distinct() { jq --exit-status .exploration.progress.distinct; }
 same() { echo "$1: $2 (expected $3)" && [ "$2" = "$3" ]; }
@@ -34,7 +34,7 @@ same "killed ten times, last at $(jq .resumed_from <<<"$json") states" "$(distin
 divided() {
   local exit=0
   rm -rf "$place/night"
-  "$tribunal" campaign plan "$place/night" --shards 8 -- explore "$@" --threads 1 >/dev/null
+  "$tribunal" campaign plan "$place/night" --shards 8 -- explore "$@" --jobs 1 >/dev/null
   for shard in {0..6}; do "$tribunal" campaign run-shard "$place/night" "$shard" >/dev/null; done
   # A missing shard must never be valid.
   if "$tribunal" campaign merge "$place/night" >/dev/null; then return; fi
@@ -43,5 +43,5 @@ divided() {
   echo "$exit"
 }
 same "eight shards, exit code" "$(divided "${search[@]}")" 0
-buggy=(paxos --bugs BP4 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --ballots 4 --timeouts round=1 --set refusals=false --set votes_to_all=false)
+buggy=(paxos --bugs BP4 --actors 2 --asks own --client 'propose 1' --client 'propose 2' --ballots 4 --timeouts round=1 --set refusals=false --set votes_to_all=false)
 same "eight shards with a planted bug, exit code" "$(divided "${buggy[@]}")" 1

@@ -51,7 +51,7 @@ look() {
   # A change may make a node loop forever within one step, and fill the memory.
   ulimit -v 6000000
   local TIMEFORMAT=%U used method
-  used=$({ time timeout -k 1 $((seconds + 5)) "$tribunal" explore "$protocol" --budget "${seconds}s" --threads 1 \
+  used=$({ time timeout -k 1 $((seconds + 5)) "$tribunal" explore "$protocol" --budget "${seconds}s" --jobs 1 \
     --message-format json -o "$runs.jsonl" --out-dir "$runs" >"$answer.json" 2>/dev/null; } 2>&1) || exit=$?
   case $exit in
     0) explored=VALID ;;

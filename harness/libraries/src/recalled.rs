@@ -257,6 +257,6 @@ impl<L: Library> Explored for Recalled<L> {
     const GRID: &'static [SearchPreset] = &[SearchPreset {
         name: "elections",
         about: "one write, a few ticks",
-        flags: "--terms 1 --timeouts 8 --op 'write x 1'",
+        flags: "--terms 1 --timeouts 8 --client 'write x 1'",
     }];
 }

@@ -1,6 +1,6 @@
 //! The plan of a run. Plan and seed together determine everything that happens.
 //!
-//! For example, `tribunal simulate --protocol raft --nodes 3 --workload kv --nemesis kill` is a plan. With seed 7, it
+//! For example, `tribunal simulate --protocol raft --nodes 3 --workload kv --faults kill` is a plan. With seed 7, it
 //! always gives the same configuration, nemesis and [`Settings`].
 
 pub mod command;

@@ -63,13 +63,13 @@ planted_bugs! {
         breaks ["GM-I5"], minimum "2 masters, 2 takeovers at once",
         source "valkey#974; redis#1547, #1799", found by [Simulation, Scenario, Exploration],
         hunt Hunt { set: REDIS, seeds: 50, ..Hunt::USUAL },
-        explore "--nodes 2 --grain exchanges --op 'take s0' --op 'take s1' --op 'take s0' --timeouts 2";
+        explore "--nodes 2 --grain exchanges --client 'take s0' --client 'take s1' --client 'take s0' --timeouts 2";
     RemovedComesBack "GM12" "removed-comes-back"
         "A removed member is added again by gossip from a node that missed the removal."
         breaks ["GM-I3"], minimum "3 nodes, one removal",
         source "akka.net#8484", found by [Simulation, Scenario, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--grain exchanges --op 'remove n3' --timeouts tick=2 --set timeout_ticks=8 --set ping_ticks=1";
+        explore "--grain exchanges --client 'remove n3' --timeouts tick=2 --set timeout_ticks=8 --set ping_ticks=1";
     AccuserRaisesIncarnation "GM13" "accuser-raises-incarnation"
         "A suspicion carries an incarnation that the member has not reached yet, so all nodes accept it."
         breaks ["GM-I4"], minimum "2 nodes, a suspicion",

@@ -16,19 +16,19 @@ planted_bugs! {
         breaks ["RI5"], minimum "3 nodes, 2 terms, 1 entry [MC]",
         source "paper §5.4.1 left out; the common belief that a higher term is enough", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --grain exchanges --op 'write x 1' --set pre_vote=false";
+        explore "--terms 2 --grain exchanges --client 'write x 1' --set pre_vote=false";
     VoteByLengthOnly "RF2" "vote-by-length-only"
         "A voter compares the lengths of logs and not their last terms."
         breaks ["RI5"], minimum "3 nodes, depth 7 [MC]",
         source "paper §5.4.1, half of it", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
+        explore "--terms 3 --timeouts 3 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false";
     VoteByLastTermOnly "RF3" "vote-by-last-term-only"
         "A voter compares the last terms of logs and not their lengths."
         breaks ["RI5"], minimum "3 nodes, depth 8 [MC]",
         source "paper §5.4.1, half of it", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --grain exchanges --op 'write x 1' --set pre_vote=false";
+        explore "--terms 2 --grain exchanges --client 'write x 1' --set pre_vote=false";
     OldTermCommittedByCounting "RF4" "old-term-committed-by-counting"
         "A leader commits an entry of an older term because a majority has it."
         breaks ["RI5", "RI8"], minimum "3 nodes, 4 terms, 2 entries [MC]",
@@ -70,87 +70,87 @@ planted_bugs! {
         breaks ["RI6"], minimum "3 nodes, 3 terms [MC]",
         source "copycat#265, scylladb#9965, rabbitmq/ra#508, etcd#1203", found by [Simulation, Exploration],
         hunt Hunt { workload: "append", seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1 --reduce=-nodes";
+        explore "--terms 3 --timeouts election=3 --grain exchanges --client 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1 --reduce=-nodes";
     TruncatesAlways "RF12" "truncates-always"
         "A follower truncates its log after every AppendEntries, even without a conflict, so an old message undoes a \
          newer one."
         breaks ["RI7", "RI5", "RI6", "RI11", "RI13"], minimum "3 nodes, reordered messages [MC]",
         source "RaftOS#26", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --op 'write x 1; write x 2' --set pre_vote=false";
+        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --client 'write x 1; write x 2' --set pre_vote=false";
     NeverTruncates "RF13" "never-truncates"
         "A follower keeps its own entries where the leader's differ."
         breaks ["RI5", "RI6", "RI11", "RI4", "RI7"], minimum "3 nodes, depth 7 [MC]",
         source "WRaft#118.2", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --grain exchanges --op 'write x 1' --set pre_vote=false";
+        explore "--terms 2 --grain exchanges --client 'write x 1' --set pre_vote=false";
     PreviousTermIgnored "RF14" "previous-term-ignored"
         "A follower checks that it has the previous entry, but not that its term matches."
         breaks ["RI4", "RI6", "RI7", "RI11"], minimum "3 nodes, depth 6 [MC]",
         source "paper §5.3, rule 2 of AppendEntries, half of it", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
+        explore "--terms 3 --timeouts 3 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false";
     FirstEntriesAlwaysFit "RF15" "first-entries-always-fit"
         "A follower accepts entries from index 1 without checking its log, even after compaction, so they are \
          appended after its snapshot."
         breaks ["RI21", "RI4", "RI10", "RI6", "RI7", "RI11"], minimum "2 nodes, a duplicate, a snapshot",
         source "WRaft#118.1", found by [Simulation, Scenario, Exploration],
         hunt Hunt { nodes: 2, nemesis: "packet,kill", set: SMALL, seeds: 150, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain packets --duplicates 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
+        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain packets --duplicates 1 --client 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     MatchIndexDecreases "RF16" "match-index-decreases"
         "A leader lowers a follower's match index when replies arrive out of order."
         breaks ["RI9"], minimum "2 nodes, reordered answers",
         source "RaftOS#25, PySyncObj#167", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --op 'write x 1; write x 2' --set pre_vote=false";
+        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --client 'write x 1; write x 2' --set pre_vote=false";
     LeaderOverwrites "RF17" "leader-overwrites"
         "A leader overwrites its last entry with a new command if that entry is not committed yet."
         breaks ["RI3", "RI4", "RI11"], minimum "1 node, 2 commands",
         source "derived: paper §5.3, Leader Append-Only left out", found by [Simulation, Scenario, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
+        explore "--terms 3 --timeouts 3 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false";
     RefusalCounted "RF18" "refusal-counted"
         "A leader treats the index in a follower's rejection as its match index."
         breaks ["RI11", "RI6"], minimum "3 nodes",
         source "CCF (NSDI 2025) bug 3", found by [Simulation, Exploration],
         hunt Hunt { seeds: 60, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
+        explore "--terms 3 --timeouts 3 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false";
     OwnLastIndexReported "RF19" "own-last-index-reported"
         "A follower answers with the end of its log instead of the last entry that the message covered."
         breaks ["RI11"], minimum "3 nodes, 2 terms",
         source "CCF (NSDI 2025) bug 5", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
+        explore "--terms 3 --timeouts election=3 --grain exchanges --client 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
     HeartbeatTruncates "RF20" "heartbeat-truncates"
         "A follower truncates its log on an empty AppendEntries, which may be stale."
         breaks ["RI21", "RI6", "RI7", "RI11", "RI13"], minimum "3 nodes, reordered messages",
         source "CCF (NSDI 2025) bug 4", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --op 'write x 1; write x 2' --set pre_vote=false";
+        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --client 'write x 1; write x 2' --set pre_vote=false";
     CommitStopsAtOldTerm "RF22" "commit-stops-at-old-term"
         "A leader looks for entries to commit from the first uncommitted one upwards and stops at one of an older term: it never commits again."
         breaks ["liveness"], minimum "2 nodes, 2 terms",
         source "RaftOS#30", found by [Liveness, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --set pre_vote=false --finally 'read x'";
+        explore "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --set pre_vote=false --finally 'read x'";
     FakeLeader "RF24" "fake-leader"
         "A leader that learns of a newer term keeps leading, in that term."
         breaks ["RI14", "RI1"], minimum "3 nodes, 2 terms",
         source "nebula#2419", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --grain exchanges --op 'write x 1' --set pre_vote=false";
+        explore "--terms 2 --grain exchanges --client 'write x 1' --set pre_vote=false";
     LeaderCommitsBeforeSync "RF25" "leader-commits-before-sync"
         "A leader counts its own copy of an entry before that is on its disk."
         breaks ["RI7"], minimum "1 node",
         source "etcd#14370, etcd#10508", found by [Simulation, Exploration],
         hunt Hunt { nodes: 1, seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 1 --terms 1 --timeouts 1 --sync explicit --op 'write x 1' --set pre_vote=false";
+        explore "--nodes 1 --terms 1 --timeouts 1 --sync explicit --client 'write x 1' --set pre_vote=false";
     AckBeforeSync "RF26" "ack-before-sync"
         "A follower answers that it has entries before they are on its disk."
         breaks ["RI7", "RI11"], minimum "3 nodes, 2 crashes that lose unsynced writes",
         source "camunda#4160, etcd#14140", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --sync explicit --op 'write x 1' --set pre_vote=false";
+        explore "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --sync explicit --client 'write x 1' --set pre_vote=false";
     EmptyNodeForgets "RF27" "empty-node-forgets"
         "A node whose log is empty restarts as if it were new: its term and vote are gone."
         breaks ["RI9"], minimum "3 nodes, 1 restart",
@@ -162,13 +162,13 @@ planted_bugs! {
         breaks ["RI16", "RI20", "linearizability"], minimum "1 node, 1 crash",
         source "etcd#13766, etcd#13514", found by [Simulation, History, Exploration],
         hunt Hunt { workload: "append", set: SMALL, seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --crash-within-steps --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
+        explore "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --crash-within-steps --client 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     WaitsByIndexOnly "RF30" "waits-by-index-only"
         "A leader remembers which client waits for which index, not for which entry: after it stepped down the client is told that another leader's entry was its own."
         breaks ["linearizability"], minimum "3 nodes, a change of leader",
         source "Hoverbear/old-raft-rs#115", found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 3 --timeouts election=3 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     NeverBacksUp "RF31" "never-backs-up"
         "A leader resends the same entries after a rejection."
         breaks ["liveness"], minimum "2 nodes",
@@ -180,20 +180,20 @@ planted_bugs! {
         source "PySyncObj, WRaft and RaftOS, found with TLA+ (SandTable, EuroSys 2024): nextIndex <= matchIndex",
         found by [Simulation, Exploration],
         hunt Hunt { seeds: 100, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --actors 1 --grain elections --duplicates 1 --op 'write x 1' --set pre_vote=false --set entries_per_message=1";
+        explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --actors 1 --grain elections --duplicates 1 --client 'write x 1' --set pre_vote=false --set entries_per_message=1";
     EntriesAtBoundary "SN1" "entries-at-boundary"
         "A leader that has just compacted the next entry for a follower sends the later entries instead of its \
          snapshot."
         breaks ["RI6", "RI4", "RI11"], minimum "2 nodes, a snapshot",
         source "WRaft#118.2", found by [Simulation, Scenario, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
-        explore "--terms 1 --timeouts election=1 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
+        explore "--terms 1 --timeouts election=1 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
     SnapshotTermTaken "SN2" "snapshot-term-taken"
         "A follower that installs a snapshot takes the term of its last entry for the current term."
         breaks ["RI9", "RI2"], minimum "3 nodes, 2 terms, a snapshot",
         source "WRaft#118.4", found by [Simulation, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
+        explore "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --client 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     OldSnapshotInstalled "SN3" "old-snapshot-installed"
         "A delayed snapshot overwrites a newer state."
         breaks ["RI20", "linearizability"], minimum "2 nodes, a delayed snapshot",
@@ -209,13 +209,13 @@ planted_bugs! {
         breaks ["RI12"], minimum "1 node, 1 restart",
         source "sofa-jraft#1092", found by [Simulation, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
+        explore "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --client 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     SnapshotWithoutSessions "SN7" "snapshot-without-sessions"
         "Snapshots leave out the client sessions."
         breaks ["RI16", "linearizability"], minimum "2 nodes, a snapshot, a lost answer",
         source "dissertation §5 and §6.3", found by [Simulation, History, Scenario, Exploration],
         hunt Hunt { nodes: 3, workload: "append", set: SMALL, seeds: 20, ..Hunt::USUAL },
-        explore "--terms 1 --timeouts election=1 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
+        explore "--terms 1 --timeouts election=1 --grain exchanges --client 'write x 1' --client 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
     ConflictingSnapshotRefused "SN8" "conflicting-snapshot-refused"
         "A follower keeps rejecting a snapshot whose last entry conflicts with its log."
         breaks ["liveness"], minimum "3 nodes, a snapshot, a conflicting entry",
@@ -226,55 +226,55 @@ planted_bugs! {
         breaks ["RI14"], minimum "4 nodes, two removals, 3 terms, depth 6 [MC]",
         source "D. Ongaro, raft-dev, July 2015: the rule that he added to single-server changes", found by [Simulation, Scenario, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts election=3 --grain elections --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
+        explore "--terms 3 --timeouts election=3 --grain elections --client 'remove-node n2' --client 'remove-node n3' --set pre_vote=false";
     JumpsConfigurations "MC2" "jumps-configurations"
         "A leader switches to a new set of voters in one step, even if their majorities do not overlap."
         breaks ["RI14"], minimum "3 nodes to 1, depth 7 [MC]",
         source "dissertation figure 4.2", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'reconfigure n1' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'reconfigure n1' --set pre_vote=false";
     UncommittedChanges "MC3" "uncommitted-changes"
         "A leader appends the next configuration before the last one is committed."
         breaks ["RI14"], minimum "3 nodes, depth 8 [MC]",
         source "dissertation §4.1", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'remove-node n2' --client 'remove-node n3' --set pre_vote=false";
     UnionQuorum "MC4" "union-quorum"
         "In a joint configuration a majority of all nodes of both sets decides."
         breaks ["RI14", "RI7"], minimum "5 nodes",
         source "CCF (NSDI 2025) bug 1: 48 hours on 128 cores", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", set: &[("membership_change", "joint")], seeds: 200, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
     ConfigurationOnApply "MC6" "configuration-on-apply"
         "A configuration is in force when it is applied, not as soon as it is in the log."
         breaks ["RI14"], minimum "5 nodes",
         source "etcd#11284, etcd-io/raft#234", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--nodes 5 --actors 3 --asks own --terms 2 --timeouts election=2 --contacts 2 --grain exchanges --op 'remove-node n5; remove-node n4' --op '' --op '' --set pre_vote=false --properties RI14";
+        explore "--nodes 5 --actors 3 --asks own --terms 2 --timeouts election=2 --contacts 2 --grain exchanges --client 'remove-node n5; remove-node n4' --client '' --client '' --set pre_vote=false --properties RI14";
     JointLeftEarly "MC7" "joint-left-early"
         "A leader leaves a joint configuration before that is committed."
         breaks ["RI14"], minimum "3 nodes",
         source "dissertation §4.3: C_new only after C_old,new is committed", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", set: &[("membership_change", "joint")], seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
     StrangersVote "MC8" "strangers-vote"
         "A candidate asks nodes for votes, and counts them, that are not in its configuration."
         breaks ["RI14"], minimum "5 nodes",
         source "ktoso/akka-raft#49", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'remove-node n2' --client 'remove-node n3' --set pre_vote=false";
     EmptyNodeVotes "MC9" "empty-node-votes"
         "A new member is a voter before it has caught up."
         breaks ["RI14"], minimum "3 nodes and a dead one",
         source "async-raft#113; dissertation §4.2.1", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --op 'add-node n4' --set pre_vote=false --set members=3";
+        explore "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --client 'add-node n4' --set pre_vote=false --set members=3";
     PrematureRetirement "MC10" "premature-retirement"
         "A node stops participating as soon as its removal is in its log, before it is committed."
         breaks ["liveness"], minimum "3 nodes",
         source "CCF (NSDI 2025) bug 6", found by [Liveness, Exploration],
         hunt Hunt { nodes: 3, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'remove-node n1; remove-node n2' --set pre_vote=false --finally 'read x'";
+        explore "--terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --client 'remove-node n1; remove-node n2' --set pre_vote=false --finally 'read x'";
     RemovedNodeDisrupts "MC11" "removed-node-disrupts"
         "A node with a live leader still grants votes, so a removed node can disrupt the cluster."
         breaks ["RI15"], minimum "3 nodes",
@@ -286,13 +286,13 @@ planted_bugs! {
         breaks ["RI14"], minimum "3 nodes, a change of leader",
         source "derived: dissertation §4.1, a server must be prepared to fall back", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'remove-node n2' --client 'remove-node n3' --set pre_vote=false";
     RemovedLeaderCounts "MC13" "removed-leader-counts"
         "A leader that is not among the voters any more counts itself when it commits."
         breaks ["RI7", "RI14", "RI13"], minimum "3 nodes",
         source "dissertation §4.2.2", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'remove-node n2' --client 'remove-node n3' --set pre_vote=false";
     LeaderGrantsPreVote "PV1" "leader-grants-pre-vote"
         "A leader grants pre-votes."
         breaks ["RI15"], minimum "3 nodes",
@@ -315,19 +315,19 @@ planted_bugs! {
         breaks ["RI17", "linearizability"], minimum "3 nodes, a partition",
         source "etcd#741; dissertation §6.4", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     ReadBeforeOwnCommit "RD2" "read-before-own-commit"
         "A new leader serves reads before an entry of its own term is committed: it may not know the latest ones."
         breaks ["RI17", "linearizability"], minimum "3 nodes, a change of leader",
         source "etcd#7331, tikv#1634, tikv#6340", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain elections --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain elections --client 'write x 1' --client 'read x' --set pre_vote=false";
     ReadWithoutQuorum "RD3" "read-without-quorum"
         "A leader records the commit index for a read but does not confirm its leadership."
         breaks ["RI17", "linearizability"], minimum "3 nodes, a partition",
         source "dissertation §6.4, step 3 left out", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 70, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     LeaseWithoutDrift "RD4" "lease-without-drift"
         "A lease lasts a full election timeout, with no margin for clock drift."
         breaks ["RI18", "RI17", "linearizability"], minimum "3 nodes, a slow clock or a pause",
@@ -343,7 +343,7 @@ planted_bugs! {
         breaks ["RI17", "linearizability"], minimum "3 nodes, a change of leader",
         source "tikv#12109", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     PromiseForgotten "RD8" "promise-forgotten"
         "A node that has restarted votes at once, though it may have promised a leader not to."
         breaks ["RI18"], minimum "3 nodes, a crash",
@@ -358,7 +358,7 @@ planted_bugs! {
         breaks ["RI5"], minimum "3 nodes, 1 entry",
         source "dissertation §3.10, steps 2 and 3 left out", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", seeds: 100, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=1 --grain exchanges --op 'transfer-leadership n3' --op 'write x 1' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=1 --grain exchanges --client 'transfer-leadership n3' --client 'write x 1' --set pre_vote=false";
     NoSessions "CL1" "no-sessions"
         "A command that a client sent twice is applied twice."
         breaks ["linearizability"], minimum "3 nodes, a lost answer",
@@ -374,25 +374,25 @@ planted_bugs! {
         breaks ["linearizability"], minimum "3 nodes, a change of leader",
         source "Jepsen: Redis-Raft 1b3fbf6", found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 3 --timeouts election=3 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     ReplyBeforeCommit "CL5" "reply-before-commit"
         "A leader answers a command as soon as it has it in its own log."
         breaks ["linearizability"], minimum "3 nodes, a crash or partition of the leader",
         source "derived from paper §5.3", found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     AnyNodeServesReads "CL7" "any-node-serves-reads"
         "Every node answers reads from its own memory, whether it leads or not."
         breaks ["linearizability"], minimum "2 nodes",
         source "Xraft-KV#40", found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     FailoverLosesState "CL8" "failover-loses-state"
         "A new leader begins with an empty state machine."
         breaks ["RI20", "linearizability"], minimum "2 nodes, a change of leader",
         source "Jepsen: Redis-Raft 1b3fbf6 (data loss on any failover)", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
-        explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
+        explore "--terms 2 --timeouts election=2 --grain exchanges --client 'write x 1' --client 'read x' --set pre_vote=false";
     WritesInterleave "TX1" "writes-interleave"
         "Two transactions that write the same two objects do so in opposite orders. No isolation level holds."
         breaks ["txn-list-append"], minimum "2 transactions, 2 objects",

@@ -398,9 +398,9 @@ fn former_names_of_flags_keep_their_meaning() {
         "tribunal.toml",
         "[profile.default]\nnemesis = 'none'\njobs = 4\n",
     );
-    let flags = "--concurrency 1 --run-limit 20m --time-limit 1 --real-time --fail-on invalid -v";
+    let flags = "--clients 1 --run-timeout 20m --time-limit 1 --real-time --fail-on invalid -v";
     let mut audit = place.command(&format!("audit subject.toml {flags}"));
-    let ended = audit.env("TRIBUNAL_FILE_NODE_COUNT", "1").output();
+    let ended = audit.env("TRIBUNAL_FILE_NODES", "1").output();
     let ended = Ended::from(ended.unwrap()).with(0);
     says(&ended.out, &["1 node, workload register, faults none"]);
 }

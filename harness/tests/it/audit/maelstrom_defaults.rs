@@ -75,7 +75,7 @@ fn a_copy_that_is_on_its_way_is_missed() {
 #[test]
 fn a_program_that_ends_while_it_starts_cannot_be_started() {
     let place = Place::with("late.sh", "sleep 1; echo no configuration >&2; exit 1");
-    for flags in ["", "--wall-clock"] {
+    for flags in ["", "--real-time"] {
         let ended = audit(&place, &format!("--workload echo {flags}"), "sh late.sh");
         says(
             &ended.with(69).err,
@@ -114,10 +114,10 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
     let folder = place.path().display();
     let run = |flags: &str| {
         let program = rust("echo");
-        let flags = format!("--workload echo --nemesis none --out {folder} {flags}");
+        let flags = format!("--workload echo --nemesis none --out-dir {folder} {flags}");
         let output = hidden(&format!("{tribunal} audit maelstrom {flags} -- {program}"));
         Ended::from(output.expect("unshare starts"))
     };
     says(&run("").with(69).err, &["use `--real-time`"]);
-    run("--wall-clock --time-limit 1 --fail-on invalid").with(0);
+    run("--real-time --time-limit 1 --fail-on invalid").with(0);
 }

@@ -44,8 +44,8 @@ fn what_is_no_history_gets_an_error_and_no_verdict() {
         "64 check --model register letter => error: letter:
          64 check --model register empty => error: empty:
          64 check --model register binary => error: binary:
-         64 check --model register binary --from jsonl => line 1
-         64 check --model register blank --from jsonl => no complete event
+         64 check --model register binary --format jsonl => line 1
+         64 check --model register blank --format jsonl => no complete event
          64 check --model register twice => error: twice: line 3: client 0 completes `write`
          64 check --model register misfit => error: misfit: line 3: event 3: model register does not support client 1's `enqueue`
          64 check --model register torn => error: torn: line 2: ",
@@ -73,7 +73,7 @@ fn questions_that_make_no_sense_are_mistakes_of_usage() {
            64 check history --model register --initial a => a string needs its own quotes
            64 check history --model counter --initial '"a"' => counter does not accept the initial value "a"
            64 check history --model register --budget soon => such as 30 (seconds)
-           64 check history --model register --from xls => jsonl, edn"#,
+           64 check history --model register --format xls => jsonl, edn"#,
     );
 }
 
@@ -153,12 +153,12 @@ fn hard() -> String {
     text
 }
 
-const HARD: &str = "--model cas-register --states-max 1000000000000 --memory-max 64GiB";
+const HARD: &str = "--model cas-register --max-states 1000000000000 --max-memory 64GiB";
 
 #[test]
 fn a_search_that_is_cut_short_is_unknown() {
     let place = Place::with("history", hard());
-    let bounded = place.run("check history --model cas-register --states-max 1000");
+    let bounded = place.run("check history --model cas-register --max-states 1000");
     let bounded = bounded.with(2).says("not searched  the object");
     bounded.says("the search reached its limit of 1000 states");
     let timed = place.run(&format!("check history {HARD} --budget 50ms"));
@@ -177,7 +177,7 @@ fn a_checker_that_does_not_search_heeds_the_memory_limit() {
     let place = Place::with("history", (0..60_000).map(one).collect::<String>());
     let check = |most| {
         place.run(&format!(
-            "check history --model unique-ids --memory-max {most}"
+            "check history --model unique-ids --max-memory {most}"
         ))
     };
     check("64KiB").with(2).says(" (reached), no --budget");

@@ -37,7 +37,7 @@ fn logs_of_several_clients_may_stand_one_after_the_other() {
     check(text("1"), "register").with(0).says(message);
     check(text("2"), "register -v").with(1).says("lines  time");
     check(text("1"), "register --sort file").with(1);
-    check(text("2"), "register --order file").with(0);
+    check(text("2"), "register --sort file").with(0);
     // The newest line comes first.
     let forwards = lines(&[&first[..2], &second("1"), &first[2..]].concat());
     let backwards: Vec<&str> = forwards.lines().rev().collect();

@@ -24,7 +24,7 @@ fn histories_of_every_model_are_judged_as_they_were_made() {
             for (crashed, keys) in [("3", "2"), ("0", "1")].into_iter().step_by(stride()) {
                 let what = format!("--invalid {invalid} --crashed {crashed} --keys {keys}");
                 let generate = format!("generate --model {model} -o history.jsonl --quiet {what}");
-                let shape = "--ops 300 --concurrency 4 --unique --seed 5";
+                let shape = "--ops 300 --clients 4 --unique --seed 5";
                 place.run(&format!("{generate} {shape}")).with(0);
                 let ended = place.run(&format!("check history.jsonl --model {model} --quiet"));
                 assert_eq!(ended.code, Some(code), "{model} {what}: {ended:?}");
@@ -97,7 +97,7 @@ fn transactions_hold_the_level_that_was_asked_for_and_break_the_next() {
 #[test]
 fn the_arguments_alone_decide_the_history() {
     let generate = |seed| {
-        let command = format!("generate --model cas --ops 50 --seed {seed}");
+        let command = format!("generate --model cas-register --ops 50 --seed {seed}");
         Place::new().run(&command).with(0)
     };
     let first = generate("1");

@@ -10,7 +10,7 @@ use crate::support::invocation::Place;
 /// Creates a history with this many operations. Returns the place, and the page about it.
 fn with_page(invalid: &str, ops: u32) -> (Place, String) {
     let place = Place::new();
-    let shape = format!("--ops {ops} --concurrency 6 --crashed 4 --unique");
+    let shape = format!("--ops {ops} --clients 6 --crashed 4 --unique");
     let generate = format!("generate --invalid {invalid} -q -o history.jsonl {shape}");
     place.run(&generate).with(0);
     let code = if invalid == "none" { 0 } else { 1 };
@@ -96,7 +96,7 @@ fn a_valid_history_has_its_order_drawn_through_every_operation() {
 #[test]
 fn a_report_leads_from_operations_to_steps_and_back() {
     let place = Place::new();
-    let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..30";
+    let simulate = "simulate --quiet --bugs RD1 --properties none --seeds 0..30";
     place.run(simulate).with(1);
     let page = place.file("index.html");
     let headline = "<h1><b>INVALID</b> Stale read: read x returned nil";
@@ -124,7 +124,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
 #[test]
 fn a_failing_run_leaves_a_picture_of_its_history() {
     let place = Place::new();
-    let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..10 --shrink off";
+    let simulate = "simulate --quiet --bugs RD1 --properties none --seeds 0..10 --shrink off";
     place.run(simulate).with(1);
     let failures = fs::read_dir(place.latest().join("failures")).unwrap();
     let failures: Vec<_> = failures.map(|entry| entry.unwrap().path()).collect();

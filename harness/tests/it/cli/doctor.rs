@@ -9,7 +9,7 @@ use crate::support::invocation::{Ended, Place};
 fn a_sound_tool_on_a_sound_machine_passes() {
     let place = Place::new();
     let ended = place
-        .run("doctor --out .")
+        .run("doctor --out-dir .")
         .with(0)
         .says("RD1 violates read-index ");
     let [passed, missing, failed] = ["✓", "\n! ", "✗"].map(|mark| ended.out.matches(mark).count());
@@ -20,7 +20,9 @@ fn a_sound_tool_on_a_sound_machine_passes() {
 
 #[test]
 fn a_run_directory_that_cannot_be_written_is_named() {
-    let ended = Place::with("file", "").run("doctor --out file").with(74);
+    let ended = Place::with("file", "")
+        .run("doctor --out-dir file")
+        .with(74);
     let ended = ended.says("✗ run directory    cannot write to file");
     ended.says("what to do: choose another directory with --out-dir");
 }

@@ -15,7 +15,7 @@ use crate::support::invocation::Place;
 fn a_search_in_which_nothing_could_be_judged_is_no_pass() {
     Place::new().run_all(
         "2 explore paxos --ballots 2 => --client
-         0 explore paxos --ballots 2 --op 'propose 1' --timeouts 0",
+         0 explore paxos --ballots 2 --client 'propose 1' --timeouts 0",
     );
 }
 
@@ -23,7 +23,7 @@ fn a_search_in_which_nothing_could_be_judged_is_no_pass() {
 #[test]
 fn a_search_in_which_nobody_was_answered_is_no_pass() {
     let place = Place::new();
-    let ended = place.run("explore raft --timeouts 1 --op 'write x 1' --set lease_reads=true");
+    let ended = place.run("explore raft --timeouts 1 --client 'write x 1' --set lease_reads=true");
     let told = "`write x 1`";
     ended.with(2).says(told).says("; allow more timeouts");
 }
@@ -100,7 +100,7 @@ fn fair_cycles_are_found_and_replayed() {
 
 #[test]
 fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
-    let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --breaks 0 --op 'write x 1' --crashes 1 \
+    let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --breaks 0 --client 'write x 1' --crashes 1 \
                   --set pre_vote=false --set snapshot_after=1 --set entries_kept=0 --finally 'read x' --fairness single-leader";
     Place::new().run_all(&format!(
         "0 {search}
@@ -147,7 +147,7 @@ fn local_reads_go_only_to_members() {
 
 #[test]
 fn a_checkpoint_is_resumed_only_by_its_own_search() {
-    let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0 --checkpoint night";
+    let search = "explore paxos --ballots 2 --client 'propose 1' --timeouts 0 --checkpoint night";
     Place::new().run_all(&format!(
         "2 {search} --max-states 20
          64 {search} => resume it
@@ -171,7 +171,7 @@ fn checkpoints_and_shards_are_tied_to_the_content_of_the_executable() {
         command.args(["-c", script, env!("CARGO_BIN_EXE_tribunal")]);
         Ended::from(command.current_dir(place.path()).output().unwrap())
     };
-    let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0";
+    let search = "explore paxos --ballots 2 --client 'propose 1' --timeouts 0";
     place.run_all(&format!(
         "2 {search} --checkpoint states --max-states 20
          0 campaign plan night --shards 2 -- {search}
@@ -267,7 +267,7 @@ fn rounds_end_when_every_search_is_at_its_limit() {
 #[test]
 fn a_divided_search_is_valid_only_with_all_shards() {
     Place::new().run_all(
-        "0 campaign plan night --shards 2 -- explore paxos --ballots 2 --op 'propose 1' --timeouts 0
+        "0 campaign plan night --shards 2 -- explore paxos --ballots 2 --client 'propose 1' --timeouts 0
          0 campaign run-shard night 0
          2 campaign merge night
          0 campaign run-shard night 1

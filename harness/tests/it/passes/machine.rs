@@ -89,7 +89,7 @@ fn a_limit_that_was_enforced_is_named_and_cannot_be_waived() {
 #[test]
 fn a_search_stays_below_the_memory_limit() {
     let search =
-        "explore raft --terms 3 --timeouts any --client 'write x 1' --strategy dfs --time 20s";
+        "explore raft --terms 3 --timeouts any --client 'write x 1' --strategy dfs --budget 20s";
     in_container(&Place::new(), search)
         .with(2)
         .says("memory limit of 3 MiB");

@@ -41,9 +41,9 @@ fn what_is_expected_decides_the_exit_code_and_whether_a_report_is_red() {
         ("--seeds 0..2 --expect invalid", 1),
         ("--seeds 0..2 --expect valid", 0),
         ("--seeds 0..2 --expect unknown", 1),
-        ("--seeds 0..2 --events-max 100", 2),
-        ("--seeds 0..2 --events-max 100 --fail-on invalid", 0),
-        ("--seeds 0..2 --events-max 100 --expect unknown", 0),
+        ("--seeds 0..2 --max-events 100", 2),
+        ("--seeds 0..2 --max-events 100 --fail-on invalid", 0),
+        ("--seeds 0..2 --max-events 100 --expect unknown", 0),
         ("--seeds 5..5", 4),
     ] {
         let simulate = format!("simulate --runtime plain --shrink off {flags}");
@@ -81,6 +81,6 @@ fn check_and_explore_write_reports_too() {
     let (names, red) = cases(&explored);
     assert!(names.contains(&"RI10 term-bounds"), "{names:?}");
     assert_eq!(red, 0);
-    let large = report("explore raft --terms 2 --timeouts any --states 2", 2);
+    let large = report("explore raft --terms 2 --timeouts any --max-states 2", 2);
     assert_eq!(cases(&large).1, 1);
 }

@@ -56,11 +56,11 @@ parent.document.body.append(told);
 
 /// One failure of each kind.
 const FAILURES: [&str; 5] = [
-    "--bugs RD1 --properties off --seeds 0..9",
+    "--bugs RD1 --properties none --seeds 0..9",
     "--bugs RF1 --seeds 0..5 --nodes 3",
     "--bugs TX9 --workload txn-list-append --seeds 0..9",
-    "gossip --bugs GD1 --properties off --seeds 0..9",
-    "zab --bugs ZB7 --nodes 3 --seeds 0..1 --events-max 5000 --shrink off",
+    "gossip --bugs GD1 --properties none --seeds 0..9",
+    "zab --bugs ZB7 --nodes 3 --seeds 0..1 --max-events 5000 --shrink off",
 ];
 
 /// A screen, a screen whose page is shown at 200 %, and a phone.
@@ -106,7 +106,7 @@ axe.run({ resultTypes: ["violations"] }).then((found) => {
 #[test]
 fn nothing_keeps_people_from_reading_a_page() {
     let place = Place::new();
-    let failing = "simulate --quiet --bugs RD1 --properties off --seeds 0..9";
+    let failing = "simulate --quiet --bugs RD1 --properties none --seeds 0..9";
     place.run(failing).with(1);
     let invalid = place.file("index.html");
     place.run("simulate --quiet --seeds 0..2").with(0);
@@ -133,7 +133,7 @@ fn nothing_keeps_people_from_reading_a_page() {
 #[test]
 fn a_picture_lies_beside_the_report() {
     let place = Place::new();
-    let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..9";
+    let simulate = "simulate --quiet --bugs RD1 --properties none --seeds 0..9";
     place.run(simulate).with(1);
     let picture = place.file("failure.svg");
     assert!(picture.starts_with("<svg "), "{picture}");

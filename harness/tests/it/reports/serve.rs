@@ -36,9 +36,9 @@ fn serve(place: &Place) -> (Child, String) {
 #[test]
 fn a_run_that_goes_on_is_followed() {
     let place = Place::new();
-    let failing = "simulate --bugs RD1 --properties off --seeds 0..9 --out runs --quiet";
+    let failing = "simulate --bugs RD1 --properties none --seeds 0..9 --out-dir runs --quiet";
     place.run(failing).with(1);
-    let endless = "simulate --seeds 0..100000000 --out runs --quiet";
+    let endless = "simulate --seeds 0..100000000 --out-dir runs --quiet";
     let mut run = place.command(endless).spawn().unwrap();
     let (mut server, address) = serve(&place);
     let get = |path: &str| get(&mut TcpStream::connect(&address).unwrap(), path, &address);
@@ -89,7 +89,7 @@ fn a_run_that_goes_on_is_followed() {
 fn runs_are_listed_opened_and_compared() {
     let place = Place::new();
     for seeds in ["0..3", "3..9"] {
-        let simulate = format!("simulate raft --seeds {seeds} --out runs --quiet");
+        let simulate = format!("simulate raft --seeds {seeds} --out-dir runs --quiet");
         place.run(&simulate).with(0);
     }
     let (mut server, address) = serve(&place);
@@ -114,6 +114,6 @@ fn runs_are_listed_opened_and_compared() {
     server.kill().unwrap();
     server.wait().unwrap();
 
-    let cleaned = place.run("clean --keep 1 --out runs");
+    let cleaned = place.run("clean --keep 1 --out-dir runs");
     cleaned.with(0).says("removed 1 run, kept 1");
 }

@@ -18,8 +18,8 @@ const INVALID: [&str; 5] = [
     "check bad.jsonl --model register",
     "check bad.jsonl bad.jsonl --model register --message-format json",
     "replay S-R5-3-RF4 -v",
-    "simulate --runtime plain --properties off --bugs RD1 --seeds 0..40 --shrink off",
-    "explore raft --bugs RF1 --terms 2 --timeouts any --grain exchanges --set pre_vote=false --op 'write x 1'",
+    "simulate --runtime plain --properties none --bugs RD1 --seeds 0..40 --shrink off",
+    "explore raft --bugs RF1 --terms 2 --timeouts any --grain exchanges --set pre_vote=false --client 'write x 1'",
 ];
 
 /// Runs a command whose output is no longer read.

@@ -59,7 +59,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
         "simulate raft --workload nope",
         "explore raft --bugs nope",
         "check FILE --model nope",
-        "audit etcd --nemesis nope",
+        "audit etcd --faults nope",
     ] {
         assert!(usage_error(&place, wrong).is_some(), "{wrong}");
     }

@@ -64,7 +64,7 @@ fn events_are_one_json_object_a_line_and_in_the_directory_too() {
 fn wrong_arguments_are_usage_errors_and_not_unknown() {
     Place::new().run_all(
         "64 simulate --nodes many => error:
-         64 simulate --nemesis swarm,kill => error:
+         64 simulate --faults swarm,kill => error:
          64 simulate --protocol paxos9 => error:
          64 simulate --bugs RF999 => error:
          64 simulate --seeds 0.. => error:
@@ -100,7 +100,7 @@ fn a_profile_gives_defaults_that_flags_override() {
 #[test]
 fn files_that_cannot_be_written_end_with_74() {
     let place = Place::with("file", "");
-    let simulate = "simulate --seeds 0..1 --runtime plain --out file/below";
+    let simulate = "simulate --seeds 0..1 --runtime plain --out-dir file/below";
     place.run(simulate).with(74);
 }
 

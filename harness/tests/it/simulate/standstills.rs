@@ -14,10 +14,10 @@ const RUNS: [&str; 11] = [
     "raft --bugs MC10 --nodes 3 --workload membership --seed 3",
     "raft --bugs PV2 --nodes 3 --seed 12",
     "paxos --bugs BP2 --seed 33",
-    "paxos --bugs BP9 --properties off --seed 11",
+    "paxos --bugs BP9 --properties none --seed 11",
     "paxos --bugs BP19 --seed 0",
     "paxos --bugs BP20 --set round_min_us=20000 --set round_max_us=20000 --seed 0",
-    "zab --bugs ZB6 --nodes 3 --properties off --seed 3",
+    "zab --bugs ZB6 --nodes 3 --properties none --seed 3",
     "zab --bugs ZB7 --nodes 3 --seed 0",
     "zab --bugs ZB28 --nodes 3 --seed 242",
 ];

@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn walks_and_cut_searches_are_not_widened() {
-        for flags in ["--strategy random --states 10", "--depth 4"] {
+        for flags in ["--strategy random --max-states 10", "--max-depth 4"] {
             let search = Args::of_words("raft", flags).unwrap();
             assert!(neighbours(&search, &SortedMap::new()).is_empty());
         }

@@ -14,7 +14,7 @@ const CASES: u64 = 8;
 const OTHER_PROFILE: &str = "[profile.default]\nfaults = 'none'\nnodes = 2";
 const OTHER_VARIABLES: [(&str, &str); 2] = [
     ("TRIBUNAL_ACCEPT_UNTESTED", "faults,operations"),
-    ("TRIBUNAL_NEMESIS", "none"),
+    ("TRIBUNAL_FAULTS", "none"),
 ];
 
 fn run_with(place: &Place, variables: &[(&str, &str)], arguments: &str) -> Ended {
