@@ -6,6 +6,7 @@ pub mod log;
 pub mod machine;
 pub mod moment;
 pub mod quantity;
+pub mod renamed;
 pub mod secrets;
 pub mod spelling;
 pub mod text;

@@ -82,7 +82,8 @@ impl Plan {
         }
     }
 
-    /// Returns the flags that this plan needs besides those of the command, if seeds draw it.
+    /// Returns the flags that this plan needs besides those of the command, if seeds draw it. The value of
+    /// `guided-seed` is left to the run.
     pub(super) fn drawn_flags(&self) -> Vec<(&'static str, String)> {
         if !self.is_drawn {
             return Vec::new();
@@ -98,7 +99,7 @@ impl Plan {
                 .map(|(name, value)| ("set", format!("{name}={value}"))),
         );
         flags.extend(self.stay_down.then(|| ("stay-down", String::new())));
-        flags.extend(self.is_guided.then(|| ("aimed", String::new())));
+        flags.extend(self.is_guided.then(|| ("guided-seed", String::new())));
         flags
     }
 }

@@ -38,8 +38,8 @@ const SWEEP_FLAGS: &[&str] = &[
     "verbose",
 ];
 
-/// The flag that says that a seed names a guided run. Together with `--seed`, it is written `--guided-seed`.
-const GUIDED: &str = "aimed";
+/// The flag that says that a seed names a guided run. It has no value until it takes the place of `--seed`.
+pub(crate) const GUIDED: &str = "guided-seed";
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CommandLine {
@@ -70,7 +70,7 @@ impl CommandLine {
                 match arg.get_long() {
                     None if arg.is_last_set() => line.tail.extend(values),
                     None => line.head.extend(values),
-                    Some("guided-seed") => line.push(GUIDED, None),
+                    Some(GUIDED) => line.push(GUIDED, None),
                     Some(name) if SWEEP_FLAGS.contains(&name) => {}
                     Some(name) if arg.get_action().takes_values() => {
                         line.push(name, Some(values.join(",")))
@@ -117,7 +117,7 @@ impl CommandLine {
         if line.remove(GUIDED)
             && let Some(seed) = line.flags.iter_mut().find(|it| it.0 == "seed")
         {
-            "guided-seed".clone_into(&mut seed.0);
+            GUIDED.clone_into(&mut seed.0);
         }
         shell_line(line.words())
     }
@@ -209,19 +209,17 @@ mod tests {
     #[test]
     fn only_the_flags_that_change_a_run_remain() {
         let lines = [
-            "simulate --bugs RD1 --seeds 0..9 -qj4 --out x --properties=off",
+            "simulate --bugs RD1 --seeds 0..9 -qj4 --out-dir x --properties=none",
             "audit maelstrom -w echo,set --seeds=0..2 -- ./echo -v",
             "--color never audit etcd --set a=1,2 --pcap --set=-b= -v",
             "audit file help",
-            "simulate --aimed --seed 9",
             "simulate --guided-seed 9",
         ];
         insta::assert_snapshot!(lines.map(|it| with(it, &[("seed", "4")])).join("\n"), @r"
-        tribunal simulate --bugs RD1 --properties off --seed 4
+        tribunal simulate --bugs RD1 --properties none --seed 4
         tribunal audit maelstrom --workload 'echo,set' --seed 4 -- ./echo -v
         tribunal audit etcd --set 'a=1,2' --set=-b= --pcap --seed 4
         tribunal audit file help --seed 4
-        tribunal simulate --guided-seed 4
         tribunal simulate --guided-seed 4
         ");
     }
@@ -247,11 +245,11 @@ mod tests {
         let flags = [
             ("workload", "kv"),
             ("faults", "none"),
-            ("aimed", ""),
+            ("guided-seed", ""),
             ("seed", "4"),
         ];
         assert_eq!(
-            with("simulate raft -w any --nemesis kill", &flags),
+            with("simulate raft -w any --faults kill", &flags),
             "tribunal simulate raft --workload kv --faults none --guided-seed 4"
         );
     }

@@ -10,6 +10,7 @@ use std::process;
 use clap::{Arg, Command};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use tribunal_engine::util::renamed;
 use tribunal_histories::SortedMap;
 use tribunal_report::directory::write_text;
 
@@ -51,6 +52,19 @@ impl Pinned {
                 .map(|(name, it)| (name.clone(), it.value.clone()))
                 .collect(),
         )
+    }
+
+    /// Returns the stored defaults of a `command`, such as `explore`, with the current names of its flags.
+    pub(crate) fn renamed(&self, command: &str) -> Self {
+        let flags = self.0.iter().map(|(key, it)| format!("--{key}={it}"));
+        let words = Vec::from_iter([command.to_owned()].into_iter().chain(flags));
+
+        let words = renamed::arguments(&words);
+        let flags = words.iter().filter_map(|word| {
+            let (key, value) = word.strip_prefix("--")?.split_once('=')?;
+            Some((key.to_owned(), value.to_owned()))
+        });
+        Self(flags.collect())
     }
 
     /// Adds what the profile of a command says about this machine.

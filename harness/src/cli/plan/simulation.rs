@@ -74,10 +74,6 @@ pub(crate) struct PlanArgs {
     #[arg(long, value_name = "S", value_parser = seed, conflicts_with = "seed")]
     pub(crate) guided_seed: Option<u64>,
 
-    /// `--aimed --seed S` is the old spelling of `--guided-seed S`
-    #[arg(long, hide = true)]
-    aimed: bool,
-
     /// How to choose the next event: swarm, latency, random or pct (see `tribunal list schedules`)
     #[arg(long, value_name = "NAME", default_value = "swarm")]
     #[arg(env = "TRIBUNAL_SCHEDULE")]
@@ -231,7 +227,7 @@ impl PlanArgs {
                 options,
                 nemesis: self.faults.clone(),
                 stay_down: self.stay_down,
-                is_guided: self.aimed || self.guided_seed.is_some(),
+                is_guided: self.guided_seed.is_some(),
                 schedule: self.schedule,
                 driver: driver(self.runtime)?,
                 properties: self.properties == OnOff::On,

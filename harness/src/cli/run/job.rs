@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_engine::investigate::regression::Regression;
-use tribunal_engine::util::secrets;
+use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::SortedMap;
 
 use super::audit::AuditPlan;
@@ -184,7 +184,7 @@ impl Job {
             Source::Command(words) => words,
         };
 
-        let (cli, mut resolved) = parse_words(words)?;
+        let (cli, mut resolved) = parse_words(renamed::arguments(words))?;
         resolved.arguments.clone_from(&self.arguments);
         match cli.command {
             CliCommand::Audit(args) => self.run_audit(args.plan, resolved),

@@ -34,6 +34,7 @@ use super::{Injected, Needs, Regression};
 use crate::plan::nemesis::{DiskLoss, Fault, NodeNames};
 use crate::plan::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
+use crate::util::renamed;
 
 pub const NAME: &str = "tribunal-regressions.txt";
 
@@ -149,7 +150,7 @@ fn parse_line(
         "accepted" if rest.is_empty() => bail!("`accepted` needs a reason"),
         "accepted" => entry.accepted = Some(text),
         "command" => entry.command = text,
-        "setup" => entry.setup = text,
+        "setup" => entry.setup = renamed::setup(rest),
         "at" => parse_event(rest, entry.script.get_or_insert_default())?,
         _ => bail!(
             "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, must-reach, at"

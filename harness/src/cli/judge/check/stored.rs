@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args as _, Command, FromArgMatches};
 use serde::{Deserialize, Serialize};
 use tribunal_engine::util::command::{program, quoted};
+use tribunal_engine::util::renamed;
 use tribunal_report::directory::write_json;
 
 use super::options::Args;
@@ -161,16 +162,17 @@ impl StoredCheck {
         };
         let stored: Self = serde_json::from_value(read_json(&path)).map_err(|_| damaged())?;
 
-        let flags = stored.flags.iter().map(PathBuf::from);
-        let words = flags
+        let command = renamed::arguments(&[&["check".to_owned()], &stored.flags[..]].concat());
+        let words = command
+            .iter()
+            .map(PathBuf::from)
             .chain(["--".into()])
             .chain(stored.files().map(|file| folder.join(file)));
-        let matches = Args::augment_args(Command::new("check").no_binary_name(true))
-            .try_get_matches_from(words);
+        let matches = Args::augment_args(Command::new("check")).try_get_matches_from(words);
         let mut args = matches
             .and_then(|matches| Args::from_arg_matches(&matches))
             .map_err(|_| damaged())?;
-        args.deciding_flags = stored.flags;
+        args.deciding_flags = command[1..].to_vec();
         Ok(args)
     }
 }

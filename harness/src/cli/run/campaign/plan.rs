@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tribunal_audit::server::Settings;
 use tribunal_engine::util::command::program;
-use tribunal_engine::util::secrets;
+use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::Digest;
 use tribunal_report::directory::{refuse_newer, write_json};
 
@@ -43,6 +43,9 @@ pub(super) struct ShardPlan {
     pub(super) tool_version: String,
     pub(super) shards: usize,
     pub(super) cells: Vec<SeedlessCommand>,
+    /// The digest of a plan that was read, from before its flags got their current names.
+    #[serde(skip)]
+    stored_digest: Option<Digest>,
 }
 
 /// A command without its seeds, and the seeds if it has any.
@@ -64,6 +67,13 @@ impl SeedlessCommand {
         let words = [program().into()].into_iter().chain(words).collect();
         let (cli, resolved) = parse(words, self.defaults.as_ref())?;
         Ok((cli.command, resolved))
+    }
+
+    fn rename_flags(&mut self) {
+        self.arguments = renamed::arguments(&self.arguments);
+        if let (Some(defaults), Some(command)) = (&mut self.defaults, self.arguments.first()) {
+            *defaults = defaults.renamed(command);
+        }
     }
 
     /// Replaces the profile and the variables by their values. The `planner` may have named that profile.
@@ -208,6 +218,7 @@ impl ShardPlan {
             tool_version: env!("CARGO_PKG_VERSION").to_owned(),
             shards,
             cells,
+            stored_digest: None,
         }
     }
 
@@ -217,8 +228,14 @@ impl ShardPlan {
         refuse_newer::<VERSION>(&path)?;
 
         let text = fs::read_to_string(&path).map_err(Failure::cannot("read", &path))?;
-        serde_json::from_str(&text)
-            .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
+        let mut plan: Self = serde_json::from_str(&text)
+            .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
+
+        plan.stored_digest = Some(plan.digest());
+        plan.cells
+            .iter_mut()
+            .for_each(SeedlessCommand::rename_flags);
+        Ok(plan)
     }
 
     /// Checks that this program can run shards of the plan.
@@ -259,8 +276,10 @@ impl ShardPlan {
 
     /// Returns the digest that shows that a shard's file belongs to this plan.
     pub(super) fn digest(&self) -> Digest {
-        let text = serde_json::to_string(self).unwrap_or_default();
-        Digest::default().then(&text)
+        self.stored_digest.unwrap_or_else(|| {
+            let text = serde_json::to_string(self).unwrap_or_default();
+            Digest::default().then(&text)
+        })
     }
 
     /// Returns the parts of a shard. It has its share of the seeds of each setting. Settings without seeds are
@@ -335,6 +354,24 @@ mod tests {
         let next = plan.next(&[0, 1]);
         let counts = next.cells.iter().map(|cell| cell.seeds.clone().unwrap());
         assert_eq!(counts.collect::<Vec<_>>(), [105..145, 105..265]);
+    }
+
+    #[test]
+    fn a_plan_with_old_names_runs_and_keeps_its_digest() {
+        let cell = json!({
+            "arguments": ["explore", "raft", "--op", "write x 1", "--order", "fifo"],
+            "defaults": { "properties": "off", "states": "9" },
+        });
+        let stored = ShardPlan::of(vec![serde_json::from_value(cell).unwrap()], 2);
+        let directory = tempfile::tempdir().unwrap();
+        stored.write(directory.path()).unwrap();
+
+        let plan = ShardPlan::read(directory.path()).unwrap();
+        let (_, resolved) = plan.cells[0].parse().unwrap();
+        let values = ["client", "delivery", "properties", "max-states"]
+            .map(|flag| resolved.flags.get(flag).unwrap().value.as_str());
+        assert_eq!(values, ["write x 1", "fifo", "none", "9"]);
+        assert_eq!(plan.digest(), stored.digest());
     }
 
     #[test]

@@ -35,6 +35,7 @@ use super::{RUNS, SweepCommand};
 use crate::cli::files::corpus;
 use crate::cli::files::status::StatusFile;
 use crate::cli::interrupted;
+use crate::cli::plan::command_line::GUIDED;
 
 /// A search ends after this many runs if nothing has worked in any of them.
 const HOPELESS_RUNS: u64 = 3;
@@ -165,7 +166,7 @@ impl Listener for Observer<'_> {
         } = self;
         let description = &self.descriptions[ended.run.plan];
         progress.at(totals.runs, totals.failing());
-        let drawn = flags_text(&description.flags);
+        let drawn = drawn_flags(description, ended.run.seed);
         events.emit(&event_of(description, &drawn, ended));
         if self.command.answer.verbose {
             progress.aside(|| note(&line_of(&drawn, ended)));
@@ -321,6 +322,16 @@ fn event_of<'a>(subject: &'a Description, drawn: &'a str, ended: &'a Ended) -> E
             message,
         },
     }
+}
+
+/// Returns the flags that a seed has chosen.
+fn drawn_flags(subject: &Description, seed: u64) -> String {
+    let mut flags = subject.flags.clone();
+    if let Some((_, value)) = flags.iter_mut().find(|it| it.0 == GUIDED) {
+        *value = seed.to_string();
+    }
+
+    flags_text(&flags)
 }
 
 /// Describes a run on one line.
