@@ -24,7 +24,7 @@ pub(crate) type MakeObject = fn(&CheckRequest) -> Result<AnyModel, CheckError>;
 /// The checkers that this process has added: one for each [`Spec`](crate::Spec) that a simulation or an audit uses.
 pub(crate) static REGISTERED: Additions<&'static CheckerEntry> = Additions::new();
 
-/// A checker of histories. `tribunal list checkers` prints its texts.
+/// A checker of histories. `tribunal list models` prints its texts.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckerEntry {
     /// Its name.

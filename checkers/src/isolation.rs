@@ -285,7 +285,6 @@ impl FromStr for Isolation {
             ("strong-session-", Precedence::Session),
             ("strong-", Precedence::RealTime),
             ("strict-", Precedence::RealTime),
-            ("plain-", Precedence::None),
         ]
         .iter()
         .find_map(|(prefix, precedence)| Some((name.strip_prefix(prefix)?, *precedence)))

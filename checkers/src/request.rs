@@ -70,7 +70,8 @@ impl CheckRequest {
         let mut isolation = None;
         if let Some((name, level)) = checker.split_once(" at ")
             // A name may contain ` at ` for another reason. Then no checker has it, and the error says so.
-            && let Ok(level) = level.parse()
+            // Traces and histories store a level without an order as `plain-LEVEL`.
+            && let Ok(level) = level.trim_start_matches("plain-").parse()
         {
             isolation = Some(level);
             checker = name.to_owned();

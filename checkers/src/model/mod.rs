@@ -245,7 +245,7 @@ pub trait Model: Clone + Send + Sync {
     const NAME: &'static str;
     /// Other names for it.
     const ALIASES: &'static [&'static str] = &[];
-    /// A paragraph for `tribunal list checkers`.
+    /// A paragraph for `tribunal list models`.
     const ABOUT: &'static str;
     /// Its operations.
     const OPERATIONS: &'static [Shape];

@@ -1,12 +1,12 @@
-//! Renders conclusions and findings as JSON. The fields are part of the interface: they are added to, but never renamed.
+//! Renders conclusions and findings as JSON. The fields in `docs/reference/output.md` are part of the interface.
 
 use std::path::Path;
 
 use serde_json::{Value, json};
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
 use tribunal_engine::investigate::finding::{Finding, Replay};
-use tribunal_engine::judge::anomaly::{decisive, involved};
-use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
+use tribunal_engine::judge::anomaly::involved;
+use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::search::guide::Searched;
 
@@ -65,19 +65,11 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "finish": conclusion.finish,
         "what": what,
         "plain_checkers": conclusion.plain_checkers(),
-        "is_ours": subjects.iter().all(|subject| subject.checks_liveness),
-        "live": !conclusion.is_repeatable,
         "bugs": Vec::from_iter(bugs.map(|bug| bug.id)),
         "elapsed_ms": u64::try_from(conclusion.elapsed.as_millis()).unwrap_or(u64::MAX),
         "totals": conclusion.totals,
     });
 
-    if let Some(skipped) = subjects
-        .iter()
-        .find_map(|subject| subject.skipped_faults.as_deref())
-    {
-        json["left_out"] = skipped.into();
-    }
     if let Some(disabled) = conclusion.disabled_faults() {
         json["disabled_faults"] = json!(disabled.names);
     }
@@ -121,27 +113,10 @@ fn omissions(decision: &Decision) -> Vec<Value> {
             json["scope"] = json!(omission.scope());
             Some(json)
         }
-        Doubt::Unmet(unmet) => Some(as_omission(unmet)),
+        Doubt::Unmet(unmet) => Some(json!({ "kind": "unmet", "unmet": unmet })),
         _ => None,
     });
     omissions.collect()
-}
-
-/// Renders open obligations as an entry of `omissions`. Four of them have released kinds of their own.
-fn as_omission(unmet: &Unmet) -> Value {
-    let mut json = match (unmet.obligation(), &unmet.cause) {
-        (Obligation::DiskWrites, _) => json!({ "kind": "disk-unused" }),
-        (_, Cause::Events(events)) => json!({ "kind": "events-unused", "events": events }),
-        (_, Cause::TriggerNotReached) => {
-            json!({ "kind": "trigger-not-reached", "id": unmet.names() })
-        }
-        (_, Cause::NotRecovered(node)) => {
-            json!({ "kind": "node-not-recovered", "id": unmet.names(), "node": node })
-        }
-        _ => json!({ "kind": "unmet" }),
-    };
-    json["unmet"] = json!(unmet);
-    json
 }
 
 /// Renders something that was not tested. Programs identify a property by its code.
@@ -191,7 +166,6 @@ pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) 
         "fingerprint": explanation.id,
         "protocol": finding.subject.name,
         "workload": finding.subject.workload().name,
-        "is_ours": finding.subject.checks_liveness,
         "bugs": Vec::from_iter(finding.subject.bugs.iter().map(|bug| bug.id)),
         "violated": run.violated,
         "kind": finding.anomaly.kind(),
@@ -200,7 +174,6 @@ pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) 
         "operations": Vec::from_iter(operations),
         "nodes": Vec::from_iter(finding.nodes().iter().map(|node| node.index())),
         "faults": Vec::from_iter(faults),
-        "headline": decisive(&finding.verdict).sentences.first().unwrap_or(&run.violated),
         "sentence": explanation.headline(),
         "because": Vec::from_iter(explanation.reasons.iter().chain(&explanation.details)),
         "sql": explanation.sql(),

@@ -39,10 +39,11 @@ pub(crate) use parallel::{in_parallel, jobs};
 pub(crate) use plan::answer::{AnswerArgs, MessageFormat};
 use plan::pinned::{Pinned, without_variables};
 pub(crate) use plan::profile::Resolved;
+use plan::profile::without_empty_variables;
 pub(crate) use plan::seeds::{SeedArgs, seed};
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
 use plan::values::{OnOff, named};
-use plan::{aliases, help, profile, secrets, tips};
+use plan::{help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
@@ -260,11 +261,9 @@ fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(C
         .map(|it| it.to_string_lossy().into_owned())
         .collect();
     let arguments = audit::with_kind(arguments.into_iter());
-    let definition = || {
-        aliases::with_old_variables(match pinned {
-            Some(_) => without_variables(command()),
-            None => command(),
-        })
+    let definition = || match pinned {
+        Some(_) => without_empty_variables(without_variables(command())),
+        None => without_empty_variables(command()),
     };
     let mut parser = match pinned {
         Some(pinned) => pinned.profile().defaults_of(definition())?,

@@ -18,7 +18,7 @@ pub(super) const REGISTER: SyntheticModel = SyntheticModel {
 
 pub(super) const CAS_REGISTER: SyntheticModel = SyntheticModel {
     name: "cas-register",
-    aliases: &["cas"],
+    aliases: &[],
     about: "read, write and cas, a third of each; a cas that finds another value fails",
     make: |setting| SimulatedRegister::boxed(setting, &["read", "write", "cas"]),
 };

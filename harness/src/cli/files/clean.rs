@@ -40,7 +40,7 @@ pub(crate) struct Args {
     dry_run: bool,
 
     /// The directory that holds the run folders
-    #[arg(long, alias = "out", value_name = "DIR", default_value = OUT_DIR)]
+    #[arg(long, value_name = "DIR", default_value = OUT_DIR)]
     out_dir: PathBuf,
 }
 

@@ -10,7 +10,9 @@ use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::investigate::finding::fingerprint;
 use tribunal_engine::judge::{LIVENESS, takes_time};
 use tribunal_engine::run::events::Story;
+use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::renamed;
 use tribunal_histories::{Trace, TraceError};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::registry::Protocol;
@@ -179,14 +181,28 @@ pub(crate) fn read_trace(path: &Path) -> Result<Trace, Failure> {
         )),
         _ => Failure::io(at(&error)),
     })?;
-    Trace::read(BufReader::new(file)).map_err(|error| match error {
+    let mut trace = Trace::read(BufReader::new(file)).map_err(|error| match error {
         // Bytes that are not text are an error in the content, and not in reading the file.
         TraceError::Io(io) if io.kind() == ErrorKind::InvalidData => {
             Failure::usage(at(&TraceError::NotATrace))
         }
         TraceError::Io(io) => Failure::io(at(&io)),
         error => Failure::usage(at(&error)),
-    })
+    })?;
+
+    trace.header.command = trace.header.command.map(with_current_flags);
+    Ok(trace)
+}
+
+/// Returns the stored command of a trace in a form that this build accepts, because reports print it.
+fn with_current_flags(command: String) -> String {
+    let stored = shell_words::split(&command).unwrap_or_default();
+    let current = renamed::arguments(&stored);
+    if current == stored {
+        return command;
+    }
+
+    Vec::from_iter(current.iter().map(|word| quoted(word))).join(" ")
 }
 
 fn scenario_trace(name: &str) -> Result<Trace, Failure> {
@@ -206,4 +222,18 @@ pub(crate) fn protocol_of(trace: &Trace) -> Result<&'static dyn Implementation, 
     };
     let protocol = Protocol::named(name).ok_or_else(|| Failure::usage(missing()))?;
     runner(protocol).stepped().map_err(Failure::usage)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_of_an_old_trace_can_be_run() {
+        let stored = "tribunal simulate --nemesis swarm --set 'a=b c' --events-max 9";
+        assert_eq!(
+            with_current_flags(stored.to_owned()),
+            "tribunal simulate --faults swarm --set 'a=b c' --max-events 9"
+        );
+    }
 }

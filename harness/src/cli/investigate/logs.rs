@@ -85,7 +85,7 @@ pub(crate) struct Args {
     message_format: MessageFormat,
 
     /// The directory that holds the run folders
-    #[arg(long, alias = "out", value_name = "DIR", default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
+    #[arg(long, value_name = "DIR", default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
     out_dir: PathBuf,
 }
 

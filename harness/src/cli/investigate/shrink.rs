@@ -72,7 +72,7 @@ pub(crate) struct Args {
     search: OnOff,
 
     /// Start no new attempt after this much wall time, and report the smallest run so far. For an audit in virtual time, the default is a fixed amount of work instead
-    #[arg(long, alias = "shrink-budget", value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = seconds, help_heading = LIMITS)]
     budget: Duration,
 
     /// For an audit in virtual time, stop after this many runs instead of after the default amount of work
@@ -85,11 +85,11 @@ pub(crate) struct Args {
     jobs: Option<u16>,
 
     /// Maximum states of each search
-    #[arg(long, alias = "states", value_name = "N", default_value = "1000000", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", default_value = "1000000", help_heading = LIMITS)]
     max_states: usize,
 
     /// Stop searching when the process uses this much memory. `auto` is 4GiB, but at most 75% of a container's limit
-    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "auto")]
+    #[arg(long, value_name = "SIZE", default_value = "auto")]
     #[arg(value_parser = memory_or_auto::<4>, help_heading = LIMITS)]
     max_memory: usize,
 

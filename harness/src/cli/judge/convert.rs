@@ -44,7 +44,7 @@ pub(crate) struct Args {
     output: PathBuf,
 
     /// Input format (see `tribunal list formats`) [default: detected from the content]
-    #[arg(long, alias = "from", value_name = "FORMAT")]
+    #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
 
     /// Output format [default: from the file extension, or JSON Lines]
@@ -60,7 +60,7 @@ pub(crate) struct Args {
     process_reuse: ProcessReuse,
 
     /// Sort events by time, or keep the order of the file
-    #[arg(long, alias = "order", value_name = "time|file", default_value = "time", value_parser = named(ORDERS))]
+    #[arg(long, value_name = "time|file", default_value = "time", value_parser = named(ORDERS))]
     sort: Order,
 
     /// Whether to accept a JSON Lines file whose last line is incomplete

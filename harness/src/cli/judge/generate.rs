@@ -21,7 +21,7 @@ const HELP: Help = Help {
             "",
         ),
         (
-            "tribunal generate -m cas --clients 10 --crashed 20 --invalid late -o wrong.edn",
+            "tribunal generate -m cas-register --clients 10 --crashed 20 --invalid late -o wrong.edn",
             "",
         ),
         (
@@ -60,7 +60,7 @@ pub(crate) struct Args {
     ops: u64,
 
     /// Number of concurrent clients
-    #[arg(long, alias = "concurrency", value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=COUNT_MAX))]
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=COUNT_MAX))]
     clients: u32,
 
     /// Number of keys. With more than one, every operation names its key

@@ -45,7 +45,7 @@ pub(crate) struct ReportArgs {
     pub(crate) message_format: MessageFormat,
 
     /// Create the folder of each run in this directory
-    #[arg(long = "out-dir", alias = "out", value_name = "DIR")]
+    #[arg(long = "out-dir", value_name = "DIR")]
     #[arg(default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
     pub(crate) out: PathBuf,
 

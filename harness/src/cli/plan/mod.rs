@@ -1,6 +1,5 @@
 //! Turns flags, variables and profiles into plans.
 
-pub(crate) mod aliases;
 pub(crate) mod answer;
 pub(crate) mod command_line;
 #[cfg(test)]

@@ -14,7 +14,6 @@ use tribunal_engine::util::renamed;
 use tribunal_histories::SortedMap;
 use tribunal_report::directory::write_text;
 
-use super::aliases::variables;
 use super::profile::{Profile, Resolved};
 use crate::cli::Failure;
 
@@ -22,7 +21,7 @@ use crate::cli::Failure;
 pub(crate) const PROFILE_FLAGS: [&str; 2] = ["config", "profile"];
 
 /// The flags whose defaults remain those of each machine.
-const MACHINE_FLAGS: [&str; 3] = ["jobs", "max-memory", "memory"];
+const MACHINE_FLAGS: [&str; 2] = ["jobs", "max-memory"];
 
 /// The flags that a campaign sets itself, or that concern only its own output.
 const CAMPAIGN_FLAGS: [&str; 7] = [
@@ -105,9 +104,8 @@ fn is_about_machine(arg: &Arg) -> bool {
 /// Hides the variables of these `flags` from a child process, except those that describe the machine.
 pub(crate) fn remove_variables(child: &mut process::Command, flags: &Command) {
     for arg in flags.get_arguments().filter(|it| !is_about_machine(it)) {
-        let current = arg.get_env().map(ToOwned::to_owned);
-        for name in variables(arg).into_iter().map(Into::into).chain(current) {
-            child.env_remove(name);
+        if let Some(variable) = arg.get_env() {
+            child.env_remove(variable);
         }
     }
     for subcommand in flags.get_subcommands() {

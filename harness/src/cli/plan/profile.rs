@@ -1,7 +1,7 @@
 //! Profiles: defaults for flags that come from `tribunal.toml`.
 //!
-//! Before the arguments are parsed, each setting of a profile becomes the default value of the flag with that name or
-//! alias. So the order of precedence is: flag, environment, profile, built-in default. The flags check the values.
+//! Before the arguments are parsed, each setting of a profile becomes the default value of the flag with that name.
+//! So the order of precedence is: flag, environment, profile, built-in default. The flags check the values.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -10,12 +10,11 @@ use std::path::Path;
 use clap::error::ContextKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 use toml::{Spanned, Value};
 use tribunal_engine::util::secrets;
 use tribunal_histories::{SortedMap, SortedSet};
 
-use super::aliases::{names, with_old_variables};
 use super::command_line::CommandLine;
 use super::secrets::conceal_value;
 use crate::cli::Failure;
@@ -51,8 +50,6 @@ struct Setting {
     value: String,
     /// The file and line.
     place: String,
-    /// The number of `inherits` that lead to the profile that has it.
-    depth: usize,
 }
 
 /// The value of a flag, and where it comes from.
@@ -61,9 +58,6 @@ pub(crate) struct Origin {
     pub(crate) value: String,
     /// `command line`, `environment`, `profile ci` or `default`.
     pub(crate) origin: String,
-    /// The other names of the flag.
-    #[serde(skip)]
-    aliases: Vec<String>,
 }
 
 /// Loads a profile. If none is named, it is `default`, which need not exist. The same is true of the file.
@@ -129,11 +123,9 @@ pub(crate) fn load(file: Option<&Path>, name: Option<&str>) -> Result<Profile, F
             } else {
                 let setting = profile.settings.entry(key.clone());
                 // The settings of a profile take precedence over inherited ones.
-                let depth = seen.len();
                 setting.or_insert_with(|| Setting {
                     value: conceal_value(key, &value),
                     place,
-                    depth,
                 });
             }
         }
@@ -163,7 +155,6 @@ impl Profile {
         let setting = |value: &str| Setting {
             value: value.to_owned(),
             place: place.to_owned(),
-            depth: 0,
         };
         let settings = values.iter().map(|(key, it)| (key.clone(), setting(it)));
         Self {
@@ -194,7 +185,7 @@ impl Profile {
             None => Ok(command),
             Some((key, Setting { place, .. })) => {
                 let why = format!(
-                    "{place}: no command has a flag --{key}; keys are the long flags without their dashes"
+                    "{place}: no command has a flag --{key}; keys are the long flags that `--help` lists, without their dashes"
                 );
                 Err(Failure::usage(why))
             }
@@ -226,10 +217,8 @@ impl Profile {
         Failure::usage(format!("{place}: invalid value `{value}` for `{key}`{why}"))
     }
 
-    /// Returns the setting for a flag, under any of its names.
     fn setting_for(&self, arg: &Arg) -> Option<&Setting> {
-        let settings = names(arg).filter_map(|name| self.settings.get(name));
-        settings.min_by_key(|setting| setting.depth)
+        self.settings.get(arg.get_long()?)
     }
 
     fn with_default(&self, arg: Arg) -> Arg {
@@ -249,12 +238,21 @@ impl Profile {
                 return subcommand;
             }
             let subcommand = subcommand.mut_args(|arg| {
-                known.extend(names(&arg).map(str::to_owned));
+                known.extend(arg.get_long().map(str::to_owned));
                 self.with_default(arg)
             });
             self.with_defaults(subcommand, known)
         })
     }
+}
+
+/// Returns a command for which an empty variable counts as unset.
+pub(crate) fn without_empty_variables(command: Command) -> Command {
+    let command = command.mut_args(|arg| match arg.get_env().and_then(std::env::var_os) {
+        Some(value) if value.is_empty() => arg.env(None),
+        _ => arg,
+    });
+    command.mut_subcommands(without_empty_variables)
 }
 
 const DEFAULT: &str = "default";
@@ -299,19 +297,16 @@ impl Resolved {
                 _ => DEFAULT.to_owned(),
             };
 
-            let mut aliases: Vec<_> = names(arg).map(str::to_owned).collect();
-            let name = aliases.pop().unwrap_or_else(|| {
-                aliases.push(id.replace('_', "-"));
-                let shown = arg.get_value_names().and_then(<[_]>::first);
-                shown.map_or(id, |name| name.as_str()).to_lowercase()
-            });
+            let name = arg.get_long().map_or_else(
+                || {
+                    let shown = arg.get_value_names().and_then(<[_]>::first);
+                    shown.map_or(id, |name| name.as_str()).to_lowercase()
+                },
+                str::to_owned,
+            );
             let value = value.join(",");
             // `simulate zab` overrides the default of `--protocol`, which comes after it.
-            flags.entry(name).or_insert(Origin {
-                value,
-                origin,
-                aliases,
-            });
+            flags.entry(name).or_insert(Origin { value, origin });
         }
         Self {
             flags,
@@ -325,46 +320,29 @@ impl Resolved {
     /// Returns the values that the environment and this command's profile give to the flags of another command.
     pub(crate) fn configured<T: clap::Args>(&self) -> anyhow::Result<T> {
         let profile = self.profile()?;
-        let command = with_old_variables(T::augment_args(Command::new("")));
+        let command = without_empty_variables(T::augment_args(Command::new("")));
         let command = command.mut_args(|arg| profile.with_default(arg));
         Ok(T::from_arg_matches(&command.try_get_matches_from([""])?)?)
     }
 
     /// Loads this command's profile.
     pub(super) fn profile(&self) -> Result<Profile, Failure> {
-        let value = |flag| self.get(flag).map(|it| &*it.value);
+        let value = |flag| self.flags.get(flag).map(|it| &*it.value);
         load(value("config").map(Path::new), value("profile"))
-    }
-
-    fn get(&self, flag: &str) -> Option<&Origin> {
-        let by_alias = || {
-            self.flags
-                .values()
-                .find(|given| given.aliases.iter().any(|alias| alias == flag))
-        };
-        self.flags.get(flag).or_else(by_alias)
     }
 
     /// Returns whether this flag has its built-in default.
     pub(crate) fn is_default(&self, flag: &str) -> bool {
-        self.get(flag).is_none_or(|given| given.origin == DEFAULT)
+        self.flags
+            .get(flag)
+            .is_none_or(|given| given.origin == DEFAULT)
     }
 
     /// Returns whether this flag is on the command line.
     pub(crate) fn is_typed(&self, flag: &str) -> bool {
-        self.get(flag)
+        self.flags
+            .get(flag)
             .is_some_and(|given| given.origin == COMMAND_LINE)
-    }
-}
-
-/// Lists each flag under all its names, because scripts read the old ones from `run.json`.
-impl Serialize for Resolved {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut all = SortedMap::new();
-        for (name, given) in &self.flags {
-            all.extend(given.aliases.iter().chain([name]).map(|name| (name, given)));
-        }
-        all.serialize(serializer)
     }
 }
 
@@ -391,16 +369,6 @@ mod tests {
         assert_eq!(value("workload"), Some("kv,append"));
         assert_eq!(value(INHERITS), None);
         assert_eq!(loaded(TEXT, None).unwrap().settings.len(), 1);
-    }
-
-    #[test]
-    fn old_and_new_names_are_one_key() {
-        let text = "[profile.a]\nnemesis = 'kill'\n[profile.b]\ninherits = 'a'\nfaults = 'none'\n";
-        let flag = Arg::new("faults").long("faults").alias("nemesis");
-        for (name, value) in [("a", "kill"), ("b", "none")] {
-            let profile = loaded(text, Some(name)).unwrap();
-            assert_eq!(profile.setting_for(&flag).unwrap().value, value);
-        }
     }
 
     #[test]

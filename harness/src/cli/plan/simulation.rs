@@ -56,7 +56,7 @@ pub(crate) struct PlanArgs {
     workload: Vec<String>,
 
     /// Faults to inject, comma-separated (see `tribunal list faults`), or all, swarm, none
-    #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "swarm")]
+    #[arg(long, value_name = "NAMES", default_value = "swarm")]
     #[arg(env = "TRIBUNAL_FAULTS")]
     faults: Selection,
 
@@ -67,7 +67,7 @@ pub(crate) struct PlanArgs {
 
     /// Add 24 guided runs to each seed. They vary earlier runs that reached a rare state, and aim faults at that state
     /// [default: on with `--workload any`]
-    #[arg(long, alias = "learn", value_name = "MODE", env = "TRIBUNAL_GUIDED")]
+    #[arg(long, value_name = "MODE", env = "TRIBUNAL_GUIDED")]
     guided: Option<OnOff>,
 
     /// Reproduce a guided run from its seed
@@ -84,7 +84,7 @@ pub(crate) struct PlanArgs {
     pub(crate) runtime: Runtime,
 
     /// Length of one run with `--runtime live`
-    #[arg(long, alias = "live-time", value_name = "TIME", default_value = "10s")]
+    #[arg(long, value_name = "TIME", default_value = "10s")]
     #[arg(env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
     pub(crate) time_limit: Duration,
 
@@ -111,7 +111,7 @@ pub(crate) struct PlanArgs {
     ops: usize,
 
     /// Number of clients
-    #[arg(long, alias = "concurrency", value_name = "N", default_value = "5")]
+    #[arg(long, value_name = "N", default_value = "5")]
     #[arg(env = "TRIBUNAL_CLIENTS", value_parser = client_count)]
     clients: usize,
 
@@ -128,7 +128,7 @@ pub(crate) struct PlanArgs {
     rate: u32,
 
     /// Stop a run after this many events. Its verdict is unknown
-    #[arg(long, alias = "events-max", value_name = "N", default_value = "300000")]
+    #[arg(long, value_name = "N", default_value = "300000")]
     #[arg(env = "TRIBUNAL_MAX_EVENTS")]
     max_events: u64,
 }
@@ -170,8 +170,8 @@ pub(crate) fn planted_bugs(protocol: &Protocol, ids: &[String]) -> Result<Bugs, 
 
 fn all_or_none(text: &str) -> Result<OnOff, &'static str> {
     match text {
-        "all" | "on" => Ok(OnOff::On),
-        "none" | "off" => Ok(OnOff::Off),
+        "all" => Ok(OnOff::On),
+        "none" => Ok(OnOff::Off),
         _ => Err("expected `all` or `none`; only `tribunal explore` can check single properties"),
     }
 }

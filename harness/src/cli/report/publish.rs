@@ -66,7 +66,7 @@ impl<'a> Publisher<'a> {
             if !keeps_latest {
                 link_latest(&args.out, &path);
             }
-            RunFolder::at(&args.out, path, &resolved.arguments, json!(resolved))
+            RunFolder::at(&args.out, path, &resolved.arguments, json!(resolved.flags))
         });
         Self {
             args,
@@ -92,7 +92,6 @@ impl<'a> Publisher<'a> {
         self.findings.push(json!({
             "fingerprint": failure.id,
             "violated": failure.property,
-            "headline": failure.headline(),
             "sentence": failure.headline(),
             "because": failure.reasons,
         }));

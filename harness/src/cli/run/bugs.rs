@@ -51,7 +51,7 @@ pub(crate) struct Args {
 
     /// Use only these methods, comma-separated: simulation, exploration, searches, history, liveness, statistics,
     /// scenario
-    #[arg(long, alias = "by", value_name = "METHODS", value_delimiter = ',')]
+    #[arg(long, value_name = "METHODS", value_delimiter = ',')]
     method: Vec<String>,
 
     /// Explore with these reductions instead of each bug's own (see `tribunal explore --help`)

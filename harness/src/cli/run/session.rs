@@ -89,7 +89,7 @@ impl<'a> SweepCommand<'a> {
                 .then(|| new_directory(out, &name))?
         });
         let directory = directory.map_or_else(|| run_directory(out, &name), Ok)?;
-        let folder = RunFolder::at(out, directory, &resolved.arguments, json!(resolved));
+        let folder = RunFolder::at(out, directory, &resolved.arguments, json!(resolved.flags));
         if answer.report.verbose {
             for (flag, set) in &resolved.flags {
                 note(&format!("{flag:<20} {:<24} {}", set.value, set.origin));

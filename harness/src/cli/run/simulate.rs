@@ -57,7 +57,7 @@ pub(crate) struct Args {
     pub(super) seeds: SeedArgs,
 
     /// Stop a run that is stuck for this long. Its verdict is unknown
-    #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "60s")]
+    #[arg(long, value_name = "TIME", default_value = "60s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
     run_timeout: Duration,
 

@@ -3,9 +3,6 @@
 //! To add a new kind of thing, add a line to [`SECTIONS`] and a function. A new thing of an existing kind only needs a
 //! line in its own registry.
 
-use std::sync::LazyLock;
-
-use clap::{Args as _, Command};
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::server::{built_in, operations};
 use tribunal_checkers::model::Shape;
@@ -19,13 +16,7 @@ use tribunal_protocols::scenario::{SCENARIOS, Scenario};
 use tribunal_simulator::plan::{SCHEDULES, Schedule};
 use tribunal_simulator::runner::runner;
 
-use crate::cli::plan::aliases::with_current_names;
 use crate::cli::plan::simulation::shown_name;
-use crate::cli::run::explore;
-
-/// The flags of `tribunal explore`.
-static EXPLORE: LazyLock<Command> =
-    LazyLock::new(|| explore::Args::augment_args(Command::new("explore")));
 
 /// All things of one kind.
 #[derive(Debug)]
@@ -50,18 +41,7 @@ impl Section {
 
     /// Returns the kind with this name.
     pub(crate) fn named(name: &str) -> Option<&'static Self> {
-        SECTIONS
-            .iter()
-            .find(|section| section.name == name || section.alias() == Some(name))
-    }
-
-    /// Returns its other name, if it has one.
-    pub(crate) fn alias(&self) -> Option<&'static str> {
-        match self.name {
-            "models" => Some("checkers"),
-            "faults" => Some("nemeses"),
-            _ => None,
-        }
+        SECTIONS.iter().find(|section| section.name == name)
     }
 }
 
@@ -225,7 +205,6 @@ impl Entry {
         };
         let text = |label: &str, text: &str| match label {
             "protocol" => shown_name(text),
-            "flags" | "explored by" => with_current_names(&EXPLORE, text),
             "properties" | "breaks" => property(text).unwrap_or(text).to_owned(),
             "planted bugs" | "broken by" => bug(text).unwrap_or(text).to_owned(),
             _ => text.to_owned(),

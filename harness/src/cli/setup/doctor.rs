@@ -47,7 +47,7 @@ Exit codes:
 #[command(with_help = HELP)]
 pub(crate) struct Args {
     /// The directory in which runs are stored
-    #[arg(long = "out-dir", alias = "out", value_name = "DIR", default_value = OUT_DIR)]
+    #[arg(long = "out-dir", value_name = "DIR", default_value = OUT_DIR)]
     out: PathBuf,
 }
 

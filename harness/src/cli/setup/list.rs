@@ -52,7 +52,7 @@ const WORKLOADS: &str = "workloads";
 fn kinds() -> impl Iterator<Item = PossibleValue> {
     SECTIONS
         .iter()
-        .map(|section| PossibleValue::new(section.name).aliases(section.alias()))
+        .map(|section| PossibleValue::new(section.name))
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
@@ -75,15 +75,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             let mut lines = Vec::new();
             for section in sections {
                 let entries = entries(section, protocol)?;
-                // Scripts that do not ask for `faults` expect their old name.
-                let kind = match section.name {
-                    "faults" if args.kind.as_deref() != Some("faults") => "nemeses",
-                    name => name,
-                };
                 lines.extend(
                     entries
                         .iter()
-                        .map(|entry| json_line(kind, entry).to_string()),
+                        .map(|entry| json_line(section.name, entry).to_string()),
                 );
             }
             lines

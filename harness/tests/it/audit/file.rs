@@ -392,11 +392,11 @@ fn a_missing_subject_is_explained() {
 
 #[needs(shell)]
 #[test]
-fn former_names_of_flags_keep_their_meaning() {
+fn flags_variables_and_the_profile_work_together() {
     let place = Place::with("subject.toml", file("", ""));
     place.write(
         "tribunal.toml",
-        "[profile.default]\nnemesis = 'none'\njobs = 4\n",
+        "[profile.default]\nfaults = 'none'\njobs = 4\n",
     );
     let flags = "--clients 1 --run-timeout 20m --time-limit 1 --real-time --fail-on invalid -v";
     let mut audit = place.command(&format!("audit subject.toml {flags}"));

@@ -1,4 +1,4 @@
-//! Flags mean the same in every command, and their old names keep working.
+//! Flags mean the same in every command.
 
 use crate::check::command::{READ_2, WRITE};
 use crate::support::invocation::{Ended, Place};
@@ -70,10 +70,10 @@ fn a_value_without_its_flag_gets_a_tip() {
 }
 
 #[test]
-fn an_old_name_works_as_flag_variable_and_key() {
+fn a_name_works_as_flag_variable_and_key() {
     let place = Place::with(
         "tribunal.toml",
-        "[profile.old]\nnemesis = 'kill'\nconcurrency = 2\n",
+        "[profile.small]\nfaults = 'kill'\nclients = 2\n",
     );
     let digest = |flags: &str, variables: &[(&str, &str)]| {
         let mut command = place.command(&format!(
@@ -83,16 +83,24 @@ fn an_old_name_works_as_flag_variable_and_key() {
         ended.json()[1]["digest"].as_str().unwrap().to_owned()
     };
 
-    let new = digest("--faults kill --clients 2", &[]);
-    assert_ne!(new, digest("", &[]));
-    assert_eq!(new, digest("--nemesis kill --concurrency 2", &[]));
-    assert_eq!(new, digest("--profile old", &[]));
+    let typed = digest("--faults kill --clients 2", &[]);
+    assert_ne!(typed, digest("", &[]));
+    assert_eq!(typed, digest("--profile small", &[]));
     assert_eq!(
-        new,
+        typed,
         digest(
             "",
-            &[("TRIBUNAL_NEMESIS", "kill"), ("TRIBUNAL_CLIENTS", "2")]
+            &[("TRIBUNAL_FAULTS", "kill"), ("TRIBUNAL_CLIENTS", "2")]
         )
+    );
+}
+
+#[test]
+fn only_audits_of_maelstrom_programs_take_its_flags() {
+    Place::new().run_all(
+        "64 simulate --nemesis kill => unexpected argument '--nemesis'
+         64 audit etcd --concurrency 2 => unexpected argument '--concurrency'
+         64 audit maelstrom -w echo --concurrency 0 -- ./echo => at least one client",
     );
 }
 
@@ -100,7 +108,7 @@ fn an_old_name_works_as_flag_variable_and_key() {
 fn an_unknown_operation_gets_examples() {
     Place::new().run_all(
         "64 explore raft --client 'put x 1' => `write x
-         64 explore paxos --op 'write x 1' => `propose
+         64 explore paxos --client 'write x 1' => `propose
          64 explore raft --finally 'get x' => `read x",
     );
 }

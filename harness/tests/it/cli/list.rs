@@ -47,10 +47,9 @@ fn workloads_have_a_column_for_each_kind_of_subject() {
 }
 
 #[test]
-fn faults_keep_their_old_name_for_scripts() {
-    assert_eq!(list("nemeses").out, list("faults").out);
-    assert_eq!(json_lines("nemeses")[0]["kind"], "nemeses");
-    assert!(json_lines("").iter().all(|line| line["kind"] != "faults"));
+fn the_kind_of_a_line_is_the_name_of_its_list() {
+    assert_eq!(json_lines("faults")[0]["kind"], "faults");
+    assert!(json_lines("").iter().any(|line| line["kind"] == "faults"));
 }
 
 #[test]

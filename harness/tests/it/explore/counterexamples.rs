@@ -2,7 +2,7 @@
 //! the search, and the number of steps in the trace. Only fast searches run here. `ci/nightly.sh` runs all of them.
 //!
 //! If a row changes, then a protocol, a property or a reduction has changed. Commit the new row only if you know which,
-//! and why the counterexample differs: `tribunal bugs RF1 --by exploration` prints it.
+//! and why the counterexample differs: `tribunal bugs RF1 --method exploration` prints it.
 
 use tribunal::cli::mutation::{Attempt, hunt};
 use tribunal_protocols::bugs::{Bug, FoundBy};

@@ -70,7 +70,7 @@ mod under_madsim {
 fn real_processes_take_the_steps_of_a_simulated_run() {
     let place = Place::new();
     let run =
-        "simulate --runtime plain --quiet --nodes 3 --seed 3 --nemesis partition,packet --ops 20";
+        "simulate --runtime plain --quiet --nodes 3 --seed 3 --faults partition,packet --ops 20";
     place.run(run).with(0);
     let replay = "replay target/tribunal/latest/trace.jsonl --runtime";
     let same = place.run(&format!("{replay} live")).with(0).out;

@@ -131,19 +131,19 @@ fn the_command_says_what_it_searched_and_refuses_what_does_not_fail() {
     assert!(explored.out.contains("is shorter"), "{}", explored.out);
     place.run("replay short.jsonl").with(1);
     let shrunk = place
-        .run("shrink found.jsonl -o small.jsonl --states 20000")
+        .run("shrink found.jsonl -o small.jsonl --max-states 20000")
         .with(0);
     assert!(
         shrunk.out.contains("no step can be removed"),
         "{}",
         shrunk.out
     );
-    place.run("explore paxos --from found.jsonl").with(64);
+    place.run("explore paxos --near found.jsonl").with(64);
     place
         .run("simulate paxos --runtime plain --seed 1 --nodes 3 --quiet")
         .with(0);
     let valid = place
-        .run("explore --from target/tribunal/latest/trace.jsonl -q")
+        .run("explore --near target/tribunal/latest/trace.jsonl -q")
         .with(64);
     assert!(valid.err.contains("do not fail"), "{}", valid.err);
 }

@@ -124,7 +124,7 @@ fn the_operations_on_the_page_are_understood() {
         let operations: Vec<&str> = columns[2].split('`').skip(1).step_by(2).collect();
         for protocol in protocols {
             let operations = operations.join("; ");
-            let explore = format!("explore {protocol} --op '{operations}' --depth 1");
+            let explore = format!("explore {protocol} --client '{operations}' --max-depth 1");
             let ended = Place::new().run(&explore);
             assert!(ended.code != Some(64), "{protocol}: {ended:?}");
             tried += 1;

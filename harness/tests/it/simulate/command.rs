@@ -92,9 +92,9 @@ fn a_profile_gives_defaults_that_flags_override() {
     place.write("tribunal.toml", "[profile.default]\nnods = 3\n");
     let ended = place.run("simulate").with(64);
     ended.says("line 2: no command has a flag --nods");
-    place.write("tribunal.toml", "[profile.default]\nnemesis = 'kil'\n");
+    place.write("tribunal.toml", "[profile.default]\nfaults = 'kil'\n");
     let ended = place.run("simulate").with(64);
-    ended.says("tribunal.toml, line 2: invalid value `kil` for `nemesis`");
+    ended.says("tribunal.toml, line 2: invalid value `kil` for `faults`");
 }
 
 #[test]

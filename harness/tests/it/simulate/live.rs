@@ -17,7 +17,7 @@ use crate::support::says;
 /// Runs three nodes for three seconds with these flags, and requires the exit code 0. Returns the totals.
 fn live(flags: &str) -> Json {
     let place = Place::new();
-    let flags = format!("--nodes 3 --rate 200 --live-time 3s {flags}");
+    let flags = format!("--nodes 3 --rate 200 --time-limit 3s {flags}");
     place
         .run_until_decided(&format!("simulate --runtime live {flags}"))
         .with(0);
@@ -26,7 +26,7 @@ fn live(flags: &str) -> Json {
 
 #[test]
 fn killed_and_restarted_processes_keep_what_they_acknowledged() {
-    let totals = live("--workload register --nemesis kill --seed 1");
+    let totals = live("--workload register --faults kill --seed 1");
     assert!(totals["faults"]["kill"].as_u64() > Some(0), "{totals}");
     assert!(totals["operations"]["ok"].as_u64() > Some(0), "{totals}");
     assert_eq!(totals["notes"]["a leader was elected"], 1, "{totals}");
@@ -35,7 +35,7 @@ fn killed_and_restarted_processes_keep_what_they_acknowledged() {
 #[test]
 fn paused_and_cut_off_processes_stay_linearizable() {
     let totals =
-        live("--workload append --nemesis pause,partition --seed 2 --accept-untested faults");
+        live("--workload append --faults pause,partition --seed 2 --accept-untested faults");
     assert!(totals["packets_lost"].as_u64() > Some(0), "{totals}");
     assert!(totals["operations"]["ok"].as_u64() > Some(0), "{totals}");
 }
@@ -43,13 +43,13 @@ fn paused_and_cut_off_processes_stay_linearizable() {
 #[test]
 fn an_answer_before_commit_is_caught() {
     // Real processes do not run deterministically, so runs are made until one shows the bug.
-    live("--workload append --nemesis partition --runs 100 --jobs 1 --bugs CL5 --expect invalid");
+    live("--workload append --faults partition --runs 100 --jobs 1 --bugs CL5 --expect invalid");
 }
 
 #[test]
 fn a_run_that_is_told_to_stop_keeps_what_was_found() {
     let place = Place::new();
-    let mut run = place.command("simulate --runtime live --live-time 1h --nemesis none --quiet");
+    let mut run = place.command("simulate --runtime live --time-limit 1h --faults none --quiet");
     let mut run = run.stdout(Stdio::null()).spawn().unwrap();
     // A log of some length shows that clients were answered, so there is something to keep.
     let log = place.latest().join("live/0/n1/wal");

@@ -15,7 +15,7 @@ use super::own_fault::OwnFault;
 pub struct Family {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What it does, and which bugs it finds. `tribunal list nemeses` prints this.
+    /// What it does, and which bugs it finds. `tribunal list faults` prints this.
     pub about: &'static str,
     /// What a runtime must be able to do.
     pub needs: &'static [Capability],

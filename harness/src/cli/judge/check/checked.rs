@@ -311,7 +311,7 @@ pub(super) fn request(args: &Args, format: Format, events: usize) -> CheckReques
     let isolation = is_about_levels(args).then(|| {
         let serializable = || RequiredLevels::from(Isolation::serializable(Precedence::None));
         let levels = args.level.clone().unwrap_or_else(serializable);
-        match args.precedence() {
+        match args.order {
             Some(order) => levels.under(order),
             None => levels,
         }
@@ -337,7 +337,7 @@ pub(super) fn request(args: &Args, format: Format, events: usize) -> CheckReques
 }
 
 pub(super) fn is_about_levels(args: &Args) -> bool {
-    args.level.is_some() || args.precedence().is_some()
+    args.level.is_some() || args.order.is_some()
 }
 
 /// Checks whether to stop because of Ctrl-C, the time limit or the memory limit, and records the reason. For checkers

@@ -228,7 +228,7 @@ fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Check
         loaded,
         mapping: Mapping::default(),
     };
-    let checked = judge_loaded(reading, args, args.time_limit).ok()?;
+    let checked = judge_loaded(reading, args, None).ok()?;
 
     // Another answer means that the file has changed, or that the earlier events were judged in another order.
     (checked.verdict.answer() == Answer::Invalid).then_some(checked)

@@ -24,13 +24,12 @@ pub(super) struct ChosenMeaning {
 
 impl ChosenMeaning {
     pub(super) fn line(&self) -> String {
-        // JSON keeps the old name of `--sort`.
-        let flag = if self.option == "order" {
-            "sort"
-        } else {
-            self.option
-        };
-        format!("{} (--{flag} {})", self.sentence, quoted(&self.value))
+        format!(
+            "{} (--{} {})",
+            self.sentence,
+            self.option,
+            quoted(&self.value)
+        )
     }
 }
 
@@ -119,7 +118,7 @@ pub(super) fn of(
     add("process-reuse", value, reuses, sentence);
     if let Some(disorder) = loaded.disorder {
         let value = name_of(&ORDERS, &args.sort());
-        add("order", value, disorder.events, out_of_order(disorder));
+        add("sort", value, disorder.events, out_of_order(disorder));
     }
     let found = counted(tuples, "[key value] tuple");
     let sentence = format!("{found}: each key is a separate object");

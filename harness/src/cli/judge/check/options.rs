@@ -92,12 +92,13 @@ pub(crate) struct Args {
     ///
     /// Prefix a level with strong-session- or strong- to also require session order or real-time order. The default is
     /// strict-serializable, or strong-session-serializable for files without times.
-    #[arg(long, alias = "consistency-models", value_name = "LEVEL")]
+    #[arg(long, value_name = "LEVEL")]
     pub(super) level: Option<RequiredLevels>,
 
     /// The order that transactions must respect: none, session or real-time [default: as --level implies]
-    #[arg(long, value_name = "ORDER")]
-    pub(super) order: Option<Orders>,
+    #[arg(long, value_name = "ORDER", value_parser = named(Precedence::ALL.map(|it| (it.name(), it))))]
+    #[arg(hide_possible_values = true)]
+    pub(super) order: Option<Precedence>,
 
     /// Check the history while it grows, and stop at the first violation
     ///
@@ -110,7 +111,7 @@ pub(crate) struct Args {
     pub(super) follow_idle: Option<Duration>,
 
     /// Input format (see `tribunal list formats`) [default: detected from the content]
-    #[arg(long, alias = "from", value_name = "FORMAT", help_heading = READING)]
+    #[arg(long, value_name = "FORMAT", help_heading = READING)]
     pub(super) format: Option<Format>,
 
     /// Rename operations, as in get=read,put=write or 0=read,1=write
@@ -183,22 +184,13 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
     pub(super) budget: Option<Duration>,
 
-    /// The predecessor of --budget, which applies to each file
-    #[arg(long, value_name = "TIME", value_parser = seconds, hide = true)]
-    pub(super) time_limit: Option<Duration>,
-
     /// Maximum states to search per key [default: 20000000, or 100 per operation if that is more]
-    #[arg(long, alias = "states-max", value_name = "N", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", help_heading = LIMITS)]
     pub(super) max_states: Option<u64>,
 
     /// Approximate memory limit for reading a file, for the search of one key, and for a checker that does not search.
     /// `auto` is 75% of a container's limit, and at most 1GiB except for reading
-    #[arg(
-        long,
-        alias = "memory-max",
-        value_name = "SIZE",
-        default_value = "auto"
-    )]
+    #[arg(long, value_name = "SIZE", default_value = "auto")]
     #[arg(value_parser = memory_or_auto::<1>, help_heading = LIMITS)]
     pub(super) max_memory: usize,
 
@@ -237,44 +229,12 @@ impl Args {
     /// Starts the clock for reading and checking an input.
     pub(super) fn allowance(&self, budget: Option<Duration>) -> Allowance {
         let memory = self.is_chosen("max-memory").then_some(self.max_memory);
-        Allowance::new(budget.into_iter().chain(self.time_limit).min(), memory)
+        Allowance::new(budget, memory)
     }
 
     /// Returns the order in which events are taken.
     pub(super) fn sort(&self) -> Order {
-        let from_order = self.order.and_then(|orders| orders.lines);
-        from_order.or(self.sort).unwrap_or_default()
-    }
-
-    /// Returns the order that transactions must respect, if the user chose one.
-    pub(super) fn precedence(&self) -> Option<Precedence> {
-        self.order?.transactions
-    }
-}
-
-/// The value of `--order`. It also accepts the values of `--sort`, which used to be part of it.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Orders {
-    lines: Option<Order>,
-    transactions: Option<Precedence>,
-}
-
-impl FromStr for Orders {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let mut orders = Self::default();
-        for name in text.split(',').map(str::trim) {
-            let mut precedences = Precedence::ALL.into_iter();
-            if let Some((_, order)) = ORDERS.iter().find(|(other, _)| *other == name) {
-                orders.lines = Some(*order);
-            } else if let Some(order) = precedences.find(|order| order.name() == name) {
-                orders.transactions = Some(order);
-            } else {
-                return Err(format!("expected none, session or real-time, not `{name}`"));
-            }
-        }
-        Ok(orders)
+        self.sort.unwrap_or_default()
     }
 }
 

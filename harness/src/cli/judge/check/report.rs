@@ -256,10 +256,9 @@ fn limits(checked: &Checked, args: &Args) -> String {
             ""
         }
     };
-    let time = match (args.time_limit, args.budget) {
-        (Some(limit), _) => format!("--time-limit {limit:?}"),
-        (None, Some(budget)) => format!("--budget {budget:?}"),
-        (None, None) => "no --budget".to_owned(),
+    let time = match args.budget {
+        Some(budget) => format!("--budget {budget:?}"),
+        None => "no --budget".to_owned(),
     };
     format!(
         "--max-states {}, --max-memory {}{}, {time}{}",

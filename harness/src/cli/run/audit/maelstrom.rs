@@ -21,10 +21,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_report::progress::note;
 
 use super::clock::Clock;
-use super::{
-    LoadArgs, MAELSTROM_FLAGS, NODES, Nodes, VIRTUAL_TIME_ALIASES, microseconds, milliseconds,
-    nodes,
-};
+use super::{LoadArgs, MAELSTROM_FLAGS, NODES, Nodes, microseconds, milliseconds, nodes};
 use crate::cli::parallel::audit_jobs;
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::seconds;
@@ -62,9 +59,23 @@ const HELP: Help = Help {
 
 const NODES_MAX: usize = 64;
 
+/// Lets a flag also have the name that Maelstrom gives it.
+fn with_name_in_maelstrom(flag: clap::Arg) -> clap::Arg {
+    let name = match flag.get_long() {
+        Some("clients") => "concurrency",
+        Some("fault-interval") => "nemesis-interval",
+        Some("faults") => "nemesis",
+        Some("keys") => "key-count",
+        Some("level") => "consistency-models",
+        Some("nodes") => "node-count",
+        _ => return flag,
+    };
+    flag.alias(name)
+}
+
 /// Test a program that speaks Maelstrom's protocol on stdin and stdout
 #[derive(Clone, Debug, clap::Args, serde::Serialize, serde::Deserialize)]
-#[command(with_help = HELP, next_help_heading = WORKLOAD)]
+#[command(with_help = HELP, next_help_heading = WORKLOAD, mut_args = with_name_in_maelstrom)]
 pub(crate) struct Args {
     /// The node's program and its arguments
     #[arg(last = true, required_unless_present = "bin", value_name = "COMMAND")]
@@ -81,29 +92,19 @@ pub(crate) struct Args {
     pub(crate) workload: Vec<String>,
 
     /// Number of nodes (named n0, n1, …), or their names, such as n1,n2,n3
-    #[arg(
-        long,
-        alias = "node-count",
-        value_name = "N|NAMES",
-        default_value = "5"
-    )]
+    #[arg(long, value_name = "N|NAMES", default_value = "5")]
     #[arg(env = "TRIBUNAL_NODES", value_parser = |text: &str| nodes(text, NODES_MAX))]
     nodes: Vec<Nodes>,
 
     /// Faults, separated by commas, or network, all, swarm or none; see `tribunal list faults`
     ///
     /// `network` means partitions, and lost, delayed and reordered messages.
-    #[arg(
-        long,
-        alias = "nemesis",
-        value_name = "NAMES",
-        default_value = "network"
-    )]
+    #[arg(long, value_name = "NAMES", default_value = "network")]
     #[arg(env = "TRIBUNAL_FAULTS")]
     faults: Faults,
 
     /// Mean duration of a fault, and mean time between two faults
-    #[arg(long, alias = "nemesis-interval", value_name = "TIME")]
+    #[arg(long, value_name = "TIME")]
     #[arg(env = "TRIBUNAL_FAULT_INTERVAL", value_parser = seconds)]
     fault_interval: Option<Duration>,
 
@@ -133,12 +134,12 @@ pub(crate) struct Args {
     topology: Topology,
 
     /// Run in real time; such runs cannot be replayed
-    #[arg(long, alias = "wall-clock", env = "TRIBUNAL_REAL_TIME")]
+    #[arg(long, env = "TRIBUNAL_REAL_TIME")]
     #[arg(value_parser = BoolishValueParser::new())]
     pub(crate) real_time: bool,
 
     /// Run in virtual time, even if the program has no timers, and never fall back to real time
-    #[arg(long, aliases = VIRTUAL_TIME_ALIASES, conflicts_with = "real_time")]
+    #[arg(long, conflicts_with = "real_time")]
     #[arg(env = "TRIBUNAL_VIRTUAL_TIME", value_parser = BoolishValueParser::new())]
     pub(crate) virtual_time: bool,
 
@@ -163,22 +164,17 @@ pub(crate) struct Args {
     pub(crate) test_count: Option<u64>,
 
     /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
-    #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
+    #[arg(long, value_name = "TIME", default_value = "120s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
     run_timeout: Duration,
 
     /// Stop a run after this many steps. Its verdict is unknown
-    #[arg(long, alias = "events-max", value_name = "N", default_value = "300000")]
+    #[arg(long, value_name = "N", default_value = "300000")]
     #[arg(env = "TRIBUNAL_MAX_EVENTS")]
     max_events: u64,
 
     /// How long a node may leave its input unread, or stay busy with one message
-    #[arg(
-        long,
-        alias = "node-patience",
-        value_name = "TIME",
-        default_value = "800ms"
-    )]
+    #[arg(long, value_name = "TIME", default_value = "800ms")]
     #[arg(env = "TRIBUNAL_NODE_TIMEOUT", value_parser = seconds)]
     node_timeout: Duration,
 

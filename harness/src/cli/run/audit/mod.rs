@@ -109,7 +109,7 @@ pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 #[command(next_help_heading = WORKLOAD)]
 pub(crate) struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
-    #[arg(long, alias = "concurrency", value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
+    #[arg(long, value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
     // A legacy world may add the flag again.
     #[arg(overrides_with = "clients")]
     pub(crate) clients: Option<Clients>,
@@ -119,7 +119,7 @@ pub(crate) struct LoadArgs {
     ops: Option<usize>,
 
     /// Number of keys, for workloads that use several
-    #[arg(long, alias = "key-count", value_name = "N")]
+    #[arg(long, value_name = "N")]
     #[arg(default_value = "3", env = "TRIBUNAL_KEYS", value_parser = key_count())]
     keys: u32,
 
@@ -135,12 +135,7 @@ pub(crate) struct LoadArgs {
     /// With stale-reads, updates must be linearizable, none may be lost, and replicas must converge. Isolation levels are
     /// separated by commas; see `tribunal list levels`. The prefix strong-session- also requires session order, and
     /// strong- requires real-time order.
-    #[arg(
-        long,
-        alias = "consistency-models",
-        value_name = "LEVEL",
-        env = "TRIBUNAL_LEVEL"
-    )]
+    #[arg(long, value_name = "LEVEL", env = "TRIBUNAL_LEVEL")]
     level: Option<Promise>,
 
     /// Set from the regression file, which worlds do not read.
@@ -177,9 +172,6 @@ impl LoadArgs {
         }
     }
 }
-
-/// The former names of `--virtual-time`. The second is its key in the `run.json` of earlier releases.
-const VIRTUAL_TIME_ALIASES: [&str; 2] = ["virtual", "in-virtual-time"];
 
 /// The subfolder of a run for the nodes' data and logs.
 const NODES: &str = "nodes";

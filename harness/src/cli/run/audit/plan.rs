@@ -176,7 +176,7 @@ mod tests {
         let plain = serialized("audit a.toml --nodes 5");
         assert_eq!(
             plain,
-            serialized("audit file a.toml -q --node-count=5 --runs 9 -j3 --corpus c --out-dir x")
+            serialized("audit file a.toml -q --nodes=5 --runs 9 -j3 --corpus c --out-dir x")
         );
         assert_ne!(plain["file"], serialized("audit a.toml --nodes 4")["file"]);
     }

@@ -301,7 +301,7 @@ impl Merged {
         if part.findings.is_empty() && answer == Answer::Invalid {
             // Shards of earlier releases have only the text of a search.
             let found = FindingResult {
-                finding: json!({"headline": headline, "seeds": []}),
+                finding: json!({"sentence": headline, "seeds": []}),
                 ..FindingResult::default()
             };
             self.fail(part.cell.to_string(), found);

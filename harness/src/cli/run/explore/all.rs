@@ -114,12 +114,7 @@ fn time_for_next(args: &Args, resolved: &Resolved, spent: Duration) -> Option<Du
         return Some(args.time);
     };
 
-    let left = budget.checked_sub(spent)?;
-    Some(if resolved.is_default("time") {
-        left
-    } else {
-        left.min(args.time)
-    })
+    budget.checked_sub(spent)
 }
 
 /// Returns one search for each property of a protocol that is violated.

@@ -101,8 +101,7 @@ pub(crate) fn reductions(text: &str) -> Result<Reductions, String> {
     let names = text
         .split(',')
         .map(|name| name.trim().trim_start_matches('-'));
-    // `clients` was the name of a reduction in the first release, and is ignored.
-    for name in names.filter(|name| *name != "clients") {
+    for name in names {
         let reduction = chosen.named(name).ok_or_else(|| {
             let names = Reductions::NAMES.join(", ");
             format!("unknown reduction `{name}`; expected all, none, or some of {names}")

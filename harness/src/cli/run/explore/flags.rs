@@ -88,16 +88,16 @@ pub(crate) struct Args {
     pub(super) protocol: String,
 
     /// Run this recommended search (see `tribunal list searches`). Bounds that you set replace its own
-    #[arg(long, alias = "row", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     pub(super) search: Option<String>,
 
     /// Run all large recommended searches of the protocol, or of every protocol with `all`
-    #[arg(long, alias = "grid", conflicts_with_all = ["search", "serve"])]
+    #[arg(long, conflicts_with_all = ["search", "serve"])]
     pub(super) all_searches: bool,
 
     /// Search near a failure for its shortest trace, with the same nodes, operations and faults. Takes a trace or a run
     /// folder
-    #[arg(long, alias = "from", value_name = "TRACE", conflicts_with_all = conflicts_of_near())]
+    #[arg(long, value_name = "TRACE", conflicts_with_all = conflicts_of_near())]
     pub(super) near: Option<PathBuf>,
 
     /// Planted bugs to turn on, comma-separated (see `tribunal list bugs`)
@@ -178,26 +178,26 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
     pub(super) budget: Option<Duration>,
 
-    /// The predecessor of --budget, which applies to each search
-    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = seconds, hide = true)]
+    /// The time limit of each search, which follows from `--budget` and the kind of search.
+    #[arg(skip = OWN_SEARCH_TIME)]
     pub(super) time: Duration,
 
     /// Maximum depth of a breadth-first search
-    #[arg(long, alias = "depth", value_name = "N", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", help_heading = LIMITS)]
     pub(super) max_depth: Option<usize>,
 
     /// Stop after this many distinct states
-    #[arg(long, alias = "states", value_name = "N", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", help_heading = LIMITS)]
     pub(super) max_states: Option<usize>,
 
     /// The most memory to use. A breadth-first search moves its states to disk before that, and any other stops.
     /// `auto` is 8GiB, but at most 75% of a container's limit
-    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "auto")]
+    #[arg(long, value_name = "SIZE", default_value = "auto")]
     #[arg(value_parser = memory_or_auto::<8>, help_heading = LIMITS)]
     pub(super) max_memory: usize,
 
     /// Number of threads. With one, a breadth-first search finds a shortest counterexample
-    #[arg(short, long, alias = "threads", value_name = "N", default_value = "1")]
+    #[arg(short, long, value_name = "N", default_value = "1")]
     #[arg(value_parser = job_count(), help_heading = LIMITS)]
     pub(super) jobs: u16,
 
@@ -226,7 +226,7 @@ pub(super) struct Program {
     pub(super) workload: Option<String>,
 
     /// The isolation level that transactions must have [default: strict-serializable]
-    #[arg(long, alias = "consistency-models", value_name = "LEVEL")]
+    #[arg(long, value_name = "LEVEL")]
     pub(super) level: Option<RequiredLevels>,
 
     /// Topology that the broadcast workload suggests to the nodes [default: grid]
@@ -243,7 +243,7 @@ pub(super) struct Bounds {
     pub(super) nodes: u8,
 
     /// One client's operations, as in 'write x 1; read x'. Repeat the flag for more clients
-    #[arg(long = "client", alias = "op", value_name = "OPERATIONS")]
+    #[arg(long = "client", value_name = "OPERATIONS")]
     pub(super) operations: Vec<String>,
 
     /// Whether a client may contact `any` node, or only its `own`
@@ -285,7 +285,7 @@ pub(super) struct Bounds {
     pub(super) drops: u8,
 
     /// Maximum times that a link between two nodes is blocked. It may heal at any time
-    #[arg(long = "partitions", alias = "cuts", value_name = "N")]
+    #[arg(long = "partitions", value_name = "N")]
     #[arg(default_value = "0")]
     pub(super) cuts: u8,
 
@@ -294,7 +294,7 @@ pub(super) struct Bounds {
     pub(super) resends: u8,
 
     /// The order in which the packets of a link are delivered
-    #[arg(long, alias = "order", value_name = "ORDER", default_value = "any")]
+    #[arg(long, value_name = "ORDER", default_value = "any")]
     pub(super) delivery: ArrivalOrder,
 
     /// What counts as one step: a packet (`packets`), a packet and its replies (`answers`), a whole election
@@ -342,6 +342,9 @@ pub(super) enum Assumption {
     /// One node at a time tries to lead: timers fire only while no packet is in flight, shorter ones first
     SingleLeader,
 }
+
+/// The time limit of a search whose bounds the user has chosen, unless there is a `--budget`.
+const OWN_SEARCH_TIME: Duration = Duration::from_secs(120);
 
 /// The default number of nodes.
 const NODES: u8 = 3;
@@ -448,7 +451,7 @@ impl Args {
 
         let properties = self.properties.iter().map(|id| id.trim().to_owned());
         let properties: Vec<_> = properties.filter(|id| !id.is_empty()).collect();
-        let is_chosen = |id: &String| !id.starts_with('-') && id != "all" && id != "on";
+        let is_chosen = |id: &String| !id.starts_with('-') && id != "all";
         if properties.iter().any(is_chosen) && properties.iter().any(|id| id.starts_with('-')) {
             return Err(Failure::usage(
                 "--properties mixes names with `-NAME`; list either those to check, or those to leave out",
@@ -467,8 +470,8 @@ impl Args {
             },
             properties: match &properties[..] {
                 [] => None,
-                [all] if all == "all" || all == "on" => None,
-                [none] if none == "none" || none == "off" => Some(Vec::new()),
+                [all] if all == "all" => None,
+                [none] if none == "none" => Some(Vec::new()),
                 _ => Some(properties),
             },
             limits: Limits {

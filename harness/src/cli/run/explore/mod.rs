@@ -53,9 +53,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     program::refuse_flags(&args, resolved)?;
 
     let is_one_search = args.is_one_search();
-    if resolved.is_default("time") {
-        args.time = default_time(&args, resolved);
-    }
+    args.time = time_of_each_search(&args, resolved);
     let args = &args;
 
     if let Some(path) = &args.near {
@@ -136,8 +134,8 @@ fn run_main(
     one_search(reporter, &searches, protocol, watcher)
 }
 
-/// Returns the time limit of each search, unless the user has set `--time`.
-fn default_time(args: &Args, resolved: &Resolved) -> Duration {
+/// Returns the time limit of each search.
+fn time_of_each_search(args: &Args, resolved: &Resolved) -> Duration {
     match args.budget {
         _ if !args.is_one_search() => RECOMMENDED_TIME,
         Some(budget) => budget,

@@ -20,7 +20,7 @@ use tribunal_engine::util::quantity;
 
 #[cfg(target_os = "linux")]
 pub(crate) use self::database::refuse_connection_strings;
-use super::{COMMON_FLAGS, LoadArgs, Nodes, VIRTUAL_TIME_ALIASES, nodes};
+use super::{COMMON_FLAGS, LoadArgs, Nodes, nodes};
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::plan::values::job_count;
 use crate::cli::plan::values::seconds;
@@ -84,7 +84,7 @@ pub(crate) struct Args {
     pub(crate) workload: Vec<String>,
 
     /// Number of nodes, or their names, such as n1,n2,n3 [default: from the subject file]
-    #[arg(long, alias = "node-count", value_name = "N|NAMES")]
+    #[arg(long, value_name = "N|NAMES")]
     #[arg(env = "TRIBUNAL_FILE_NODES", value_parser = node_count)]
     pub(crate) nodes: Option<usize>,
 
@@ -93,7 +93,7 @@ pub(crate) struct Args {
     /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, reset, sync-error and
     /// corruption only if the file lists them in faults.survives, or if you add them, as in all,disk. Without this flag,
     /// the file's [[schedule]] is used if it has one.
-    #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "all")]
+    #[arg(long, value_name = "NAMES", default_value = "all")]
     #[arg(env = "TRIBUNAL_FILE_FAULTS")]
     pub(crate) faults: String,
 
@@ -164,7 +164,7 @@ pub(crate) struct Args {
     pub(crate) real_time: bool,
 
     /// Run in virtual time (the default where it works), and never fall back to real time
-    #[arg(long, aliases = VIRTUAL_TIME_ALIASES, conflicts_with = "real_time")]
+    #[arg(long, conflicts_with = "real_time")]
     #[arg(env = "TRIBUNAL_VIRTUAL_TIME", value_parser = BoolishValueParser::new())]
     pub(crate) virtual_time: bool,
 
@@ -190,7 +190,7 @@ pub(crate) struct Args {
     has_accepted_failures: bool,
 
     /// Stop a run that exceeds its time limit by this much, or whose nodes flood each other. It is then never valid
-    #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
+    #[arg(long, value_name = "TIME", default_value = "120s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
     run_timeout: Duration,
 

@@ -79,8 +79,7 @@ impl<'a> Program<'a> {
         open: &'a OpenBounds,
         explorer: Explorer,
     ) -> Self {
-        let has_default_budget =
-            open.are_any() && resolved.is_default("time") && args.budget.is_none();
+        let has_default_budget = open.are_any() && args.budget.is_none();
         let usual = if has_default_budget {
             BUDGET
         } else {
