@@ -286,7 +286,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
         .count();
     let scripted_until_us = left().last_fault_us;
     let ends = log
-        .faults()
+        .injected()
         .iter()
         .rev()
         .take(trailing)

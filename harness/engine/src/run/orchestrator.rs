@@ -12,7 +12,7 @@ use tribunal_histories::{Kind, NodeId, SortedSet, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Generator, Interpreter, Invocation, Next};
-use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault, Outcome, released};
+use crate::plan::nemesis::{Fault, Members, Nemesis, NemesisContext, NextFault, Outcome};
 use crate::run::coverage::{Coverage, CoverageWatch};
 
 /// Decides what clients do and which faults happen in a run.
@@ -139,13 +139,7 @@ pub trait Orchestrated {
     ///
     /// # Errors
     /// If the system does not support such faults.
-    fn inject(&mut self, fault: released::Fault) -> Result<bool, Self::Error>;
-
-    /// Like [`inject`](Self::inject), without the conversion to the released type.
-    #[doc(hidden)]
-    fn apply(&mut self, fault: Fault) -> Result<bool, Self::Error> {
-        self.inject(fault.into())
-    }
+    fn inject(&mut self, fault: Fault) -> Result<bool, Self::Error>;
 
     /// Learns that all faults have ended. Operations that begin from now on are the final ones.
     fn healed(&mut self);
@@ -223,7 +217,7 @@ fn inject<S: Orchestrated + ?Sized>(
         return Ok(());
     };
     let recorded = fault.clone();
-    if system.apply(fault)? {
+    if system.inject(fault)? {
         let watch = &mut system.orchestrator().watch;
         watch.fault(context.time_us, &recorded, context.nodes, is_waited_for);
     }

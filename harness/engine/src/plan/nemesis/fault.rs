@@ -8,7 +8,6 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::grudge::Grudge;
 use super::own_fault::OwnFault;
-use super::released::Stored;
 
 /// What a runtime must be able to do, so that certain faults can be injected.
 #[derive(
@@ -169,8 +168,7 @@ impl ServerFault {
 }
 
 /// A fault, or the end of one.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(from = "Stored", into = "Stored")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fault {
     /// These links are cut, and no others.
     Partition(Grudge),

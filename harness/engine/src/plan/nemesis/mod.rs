@@ -39,12 +39,11 @@ mod packets;
 mod patience;
 #[doc(hidden)]
 pub mod recorded;
-#[doc(hidden)]
-pub mod released;
 mod scheduled;
 mod scheduler;
 mod selection;
 mod shape;
+mod stored;
 mod targets;
 mod triggers;
 

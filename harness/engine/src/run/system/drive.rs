@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::generator::{Context, Generator, Invocation};
-use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress, released};
+use crate::plan::nemesis::{Fault, Nemesis, NemesisContext, Progress};
 use crate::plan::workload;
 use crate::run::coverage::Coverage;
 use crate::run::orchestrator::{Ask, Orchestrated, Orchestrator};
@@ -247,11 +247,7 @@ impl Orchestrated for AuditDriver<'_> {
         self.subject.admit(fault)
     }
 
-    fn inject(&mut self, fault: released::Fault) -> Result<bool, CannotInject> {
-        self.apply(fault.into())
-    }
-
-    fn apply(&mut self, fault: Fault) -> Result<bool, CannotInject> {
+    fn inject(&mut self, fault: Fault) -> Result<bool, CannotInject> {
         self.subject.ledger().record(&fault);
         inject(self.subject, &fault)?;
         Ok(true)

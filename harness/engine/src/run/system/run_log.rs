@@ -1,12 +1,11 @@
 //! The log of an audit. It records the clients' events, the faults, and the steps in between.
 
 use std::ops::Range;
-use std::sync::OnceLock;
 
 use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
 
 use crate::plan::generator::Call;
-use crate::plan::nemesis::{Fault, NodeNames, recorded, released};
+use crate::plan::nemesis::{Fault, NodeNames, recorded};
 use crate::plan::script::Hold;
 
 /// Everything that happened, in order.
@@ -19,8 +18,6 @@ pub struct RunLog {
     events: Vec<EventRecord>,
     /// The faults, each with its time in microseconds.
     faults: Vec<(u64, Fault)>,
-    /// A cache of the same faults as their released type.
-    released_faults: OnceLock<Vec<(u64, released::Fault)>>,
     holds: Vec<Hold>,
     calls: Vec<(u32, u64)>,
     healed_us: u64,
@@ -82,19 +79,12 @@ impl RunLog {
     }
 
     /// Adds what the nemesis does. This is for people who read the history, because the effects are in the steps.
-    pub fn fault(&mut self, fault: &released::Fault) {
-        self.record(&fault.clone().into());
-    }
-
-    /// Like [`fault`](Self::fault), for the engine's type.
-    #[doc(hidden)]
     pub fn record(&mut self, fault: &Fault) {
         let text = fault.describe(self.node_names);
         self.note(fault.name(), &text, recorded::fault_fields(fault));
 
         let now_us = self.now_ns.unwrap_or_default() / 1_000;
         self.faults.push((now_us, fault.clone()));
-        self.released_faults.take();
     }
 
     /// Extends the text of the last fault of a kind by what it has done.
@@ -174,17 +164,6 @@ impl RunLog {
     }
 
     /// Returns the faults so far and the events that ended them, each with its time in microseconds.
-    pub fn faults(&self) -> &[(u64, released::Fault)] {
-        self.released_faults.get_or_init(|| {
-            self.faults
-                .iter()
-                .map(|it| (it.0, it.1.clone().into()))
-                .collect()
-        })
-    }
-
-    /// Like [`faults`](Self::faults), as the engine's type.
-    #[doc(hidden)]
     pub fn injected(&self) -> &[(u64, Fault)] {
         &self.faults
     }

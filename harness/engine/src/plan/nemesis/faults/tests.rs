@@ -5,7 +5,7 @@ use tribunal_histories::NodeId;
 use super::*;
 use crate::plan::nemesis::recorded::is_end_name;
 use crate::plan::nemesis::tests::{context, nodes};
-use crate::plan::nemesis::{Grudge, OwnFault, released};
+use crate::plan::nemesis::{Grudge, OwnFault};
 
 #[test]
 fn nodes_can_be_named_from_zero() {
@@ -97,10 +97,7 @@ fn the_name_of_a_user_defined_fault_means_nothing() {
         loss: DiskLoss::Nothing,
     };
     for name in ["restart", "upgrade", "corruption"] {
-        let fault = Fault::from(released::Fault::Own {
-            fault: OwnFault::named(name),
-            nodes: nodes(&[0]),
-        });
+        let fault = ServerFault::User(OwnFault::named(name)).at(nodes(&[0]));
 
         assert!(!fault.is_end() && !fault.ends(&kill), "{name}");
         assert!(

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 
 use tribunal_engine::plan::generator::Invocation;
 use tribunal_engine::plan::nemesis::{
-    DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress, released,
+    DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress,
 };
 use tribunal_engine::run::orchestrator::{Orchestrated, Orchestrator};
 use tribunal_histories::{NodeId, Role};
@@ -73,11 +73,7 @@ impl Orchestrated for Simulation {
         }
     }
 
-    fn inject(&mut self, fault: released::Fault) -> Result<bool, Infallible> {
-        self.apply(fault.into())
-    }
-
-    fn apply(&mut self, fault: Fault) -> Result<bool, Infallible> {
+    fn inject(&mut self, fault: Fault) -> Result<bool, Infallible> {
         let all = NodeId::all(self.sim_nodes.len()).collect();
         let now_ns = self.queue.now_ns();
         let is_step = matches!(
