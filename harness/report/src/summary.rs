@@ -20,6 +20,7 @@ mod properties;
 mod regressions;
 pub(crate) mod search;
 mod statistics;
+mod unmet;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};

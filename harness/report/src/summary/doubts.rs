@@ -6,6 +6,8 @@ use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::SortedSet;
 
+use super::unmet;
+
 /// Describes a doubt. Lines after the first have details.
 pub fn reason(doubt: &Doubt) -> String {
     match doubt {
@@ -29,7 +31,7 @@ pub fn reason(doubt: &Doubt) -> String {
         Doubt::Undecided { why, runs } => with_runs(why, runs),
         Doubt::Panicked { message, runs } => with_runs(&format!("panicked: {message}"), runs),
         Doubt::Nondeterministic(runs) => with_runs("two runs of the same seed differ", runs),
-        Doubt::Unmet(unmet) => unmet.to_string(),
+        Doubt::Unmet(unmet) => unmet::sentence(unmet),
         Doubt::Omitted(omission) => omission.sentence(),
         Doubt::Incomplete(why) => why.clone(),
     }
@@ -41,7 +43,7 @@ pub fn untested(doubt: &Doubt) -> String {
         && let Obligation::WorkloadProbe { .. } | Obligation::ClusterProperty { .. } =
             unmet.obligation()
     {
-        return unmet.names();
+        return unmet::names(unmet);
     }
     reason(doubt)
 }

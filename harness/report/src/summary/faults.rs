@@ -83,7 +83,7 @@ pub(super) fn injected(totals: &Totals) -> Option<Fact> {
 pub(super) fn untried(conclusion: &Conclusion) -> Option<Fact> {
     let nouns = conclusion.untested.iter().filter_map(|doubt| match doubt {
         Doubt::Unmet(unmet) if matches!(unmet.obligation(), Obligation::Fault { .. }) => {
-            Some(noun(&unmet.names()) + "s")
+            Some(noun(&super::unmet::names(unmet)) + "s")
         }
         _ => None,
     });

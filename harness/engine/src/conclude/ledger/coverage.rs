@@ -224,21 +224,32 @@ mod tests {
         }
     }
 
-    /// Returns the gaps of these runs, one on each line.
-    fn told(demands: &Demands, runs: &[Coverage]) -> String {
+    /// Returns the required obligations that these runs leave open.
+    fn gaps(demands: &Demands, runs: &[Coverage]) -> Vec<Unmet> {
         let mut sum = Coverage::default();
         (0..).zip(runs).for_each(|(seed, run)| sum.add(seed, run));
         let describe_node = |seed, node: NodeId| (node.to_string(), format!("see {seed}"));
-        let open = Unmet::among(&rows(&sum, demands, &[], &describe_node));
-        open.iter()
-            .filter(|unmet| unmet.need == Need::Required)
-            .filter_map(|unmet| Some(format!("{}: {unmet}\n", unmet.obligation().topic()?)))
-            .collect()
+        let mut open = Unmet::among(&rows(&sum, demands, &[], &describe_node));
+        open.retain(|unmet| unmet.need == Need::Required);
+        open
+    }
+
+    fn silent(index: u16, since_us: u64, error: &str, seed: u64) -> Unmet {
+        let node = NodeId(index);
+        let cause = Cause::Silent {
+            node: node.to_string(),
+            since_us: Some(since_us),
+            has_stopped: false,
+            error: Some(error.to_owned()),
+            logs: format!("see {seed}"),
+        };
+        let workload = "kv".to_owned();
+        Unmet::new(Obligation::Node { workload, node }, cause)
     }
 
     #[test]
     fn a_healthy_run_lacks_nothing() {
-        assert_eq!(told(&demands("kv"), &[healthy()]), "");
+        assert_eq!(gaps(&demands("kv"), &[healthy()]), []);
     }
 
     #[test]
@@ -248,11 +259,18 @@ mod tests {
         (node.last, node.succeeded_us) = (ended(0, 0, 4), Some(3_200_000));
         hung.nodes.entry(NodeId(2)).or_default().all = ended(0, 0, 9);
         hung.nodes.entry(NodeId(2)).or_default().last = ended(0, 0, 0);
-        insta::assert_snapshot!(told(&demands("kv"), &[healthy(), hung.clone()]), @"nodes: no client of n2 succeeded after second 3 (timeout): see 1");
-        insta::assert_snapshot!(told(&demands("kv"), &[hung]), @r"
-        nodes: no client of n2 succeeded after second 3 (timeout): see 0
-        nodes: no client of n3 succeeded after second 9 (timeout): see 0
-        ");
+
+        assert_eq!(
+            gaps(&demands("kv"), &[healthy(), hung.clone()]),
+            [silent(1, 3_200_000, "timeout", 1)]
+        );
+        assert_eq!(
+            gaps(&demands("kv"), &[hung]),
+            [
+                silent(1, 3_200_000, "timeout", 0),
+                silent(2, 9_000_000, "timeout", 0)
+            ]
+        );
     }
 
     #[test]
@@ -260,7 +278,12 @@ mod tests {
         let mut dead = healthy();
         let node = dead.nodes.entry(NodeId(1)).or_default();
         (node.last, node.error) = (ended(0, 0, 4), Value::text("no cluster"));
-        insta::assert_snapshot!(told(&demands("kv"), &[dead, healthy()]), @"nodes: no client of n2 succeeded after second 9 (no cluster): see 0");
+
+        let mut stopped = silent(1, 9_000_000, "no cluster", 0);
+        if let Cause::Silent { has_stopped, .. } = &mut stopped.cause {
+            *has_stopped = true;
+        }
+        assert_eq!(gaps(&demands("kv"), &[dead, healthy()]), [stopped]);
     }
 
     #[test]
@@ -275,11 +298,31 @@ mod tests {
             may_refuse: false,
             ..demands.clone()
         };
-        assert_eq!(told(&demands, &[run(ended(0, 50, 0))]), "");
+        assert_eq!(gaps(&demands, &[run(ended(0, 50, 0))]), []);
         assert_eq!(run(ended(0, 50, 0)).refused(&demands), ["cas"]);
-        assert_eq!(told(&strict, &[run(ended(0, 8, 0))]), "", "by chance");
-        insta::assert_snapshot!(told(&strict, &[run(ended(0, 15, 0)), run(ended(0, 15, 0))]), @"operations: no cas succeeded, so workload kv proves nothing: 30 of 30 failed");
-        insta::assert_snapshot!(told(&demands, &[run(ended(0, 20, 4))]), @"operations: no cas succeeded, so workload kv proves nothing: of 24, 20 failed and 4 had no known outcome; if the system lacks it, let the client fail it without connecting");
+        assert_eq!(gaps(&strict, &[run(ended(0, 8, 0))]), [], "by chance");
+
+        let no_cas = |outcomes, is_optional| {
+            let obligation = Obligation::Operation {
+                workload: "kv".to_owned(),
+                any_of: vec!["cas".to_owned()],
+            };
+            [Unmet::new(
+                obligation,
+                Cause::Attempts {
+                    outcomes,
+                    is_optional,
+                },
+            )]
+        };
+        assert_eq!(
+            gaps(&strict, &[run(ended(0, 15, 0)), run(ended(0, 15, 0))]),
+            no_cas(ended(0, 30, 0), false)
+        );
+        assert_eq!(
+            gaps(&demands, &[run(ended(0, 20, 4))]),
+            no_cas(ended(0, 20, 4), true)
+        );
     }
 
     #[test]
@@ -316,10 +359,33 @@ mod tests {
             families: asked.families(),
             ..demands("kv")
         };
-        assert_eq!(told(&demands, &[run(2, 1, 1)]), "");
-        insta::assert_snapshot!(told(&demands, &[healthy()]), @"faults: no `partition` fault was injected: run longer");
-        insta::assert_snapshot!(told(&demands, &[run(0, 0, 0)]), @"faults: `partition` was not tested, because no such fault had an effect: run longer");
-        insta::assert_snapshot!(told(&demands, &[run(2, 0, 2)]), @"faults: 2 `partition` faults ended before the other nodes made progress: run longer");
+        assert_eq!(gaps(&demands, &[run(2, 1, 1)]), []);
+
+        let (partition, remedy) = ("partition".to_owned(), "run longer".to_owned());
+        let missing = |cause| {
+            [Unmet::new(
+                Obligation::Fault {
+                    name: partition.clone(),
+                },
+                cause,
+            )]
+        };
+        assert_eq!(
+            gaps(&demands, &[healthy()]),
+            missing(Cause::Remedy(remedy.clone()))
+        );
+
+        let why = "`partition` was not tested, because no such fault had an effect: run longer";
+        assert_eq!(
+            gaps(&demands, &[run(0, 0, 0)]),
+            missing(Cause::Explained(why.to_owned()))
+        );
+
+        let progress = Obligation::Progress { fault: partition };
+        assert_eq!(
+            gaps(&demands, &[run(2, 0, 2)]),
+            [Unmet::new(progress, Cause::TooShort { faults: 2, remedy })]
+        );
     }
 
     #[test]
@@ -333,7 +399,12 @@ mod tests {
             known_leaders: Some("name them"),
             ..demands("kv")
         };
-        assert_eq!(told(&demands, &[run(1)]), "");
-        insta::assert_snapshot!(told(&demands, &[run(0)]), @"leaders: faults were aimed at the leader, but no leader was known: name them");
+        assert_eq!(gaps(&demands, &[run(1)]), []);
+
+        let cause = Cause::Remedy("name them".to_owned());
+        assert_eq!(
+            gaps(&demands, &[run(0)]),
+            [Unmet::new(Obligation::Leader, cause)]
+        );
     }
 }

@@ -252,7 +252,7 @@ impl Row {
     }
 }
 
-/// Open obligations of one kind that have the same cause. It is displayed as a sentence with a remedy.
+/// Open obligations of one kind that have the same cause. A report has one sentence for them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unmet {
     /// Never empty.
@@ -289,6 +289,10 @@ impl Unmet {
             }
         }
         all
+    }
+
+    pub fn obligations(&self) -> &[Obligation] {
+        &self.obligations
     }
 
     /// Returns the first of its obligations.

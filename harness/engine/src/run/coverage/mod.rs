@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, SortedMap, Value};
 
 pub use demands::{Demands, DescribeNode, TRIES, Topic};
-pub use operations::{Operations, outcomes};
+pub use operations::Operations;
 pub(crate) use watch::CoverageWatch;
 
 pub use crate::plan::workload::transactions::WRITING_TRANSACTION;

@@ -4,8 +4,6 @@ use std::ops::AddAssign;
 
 use tribunal_histories::{History, Kind, Outcome};
 
-use crate::util::quantity::grouped;
-
 /// How many operations ended in which way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Operations {
@@ -52,17 +50,5 @@ impl AddAssign for Operations {
         self.ok += other.ok;
         self.fail += other.fail;
         self.info += other.info;
-    }
-}
-
-/// Describes the outcomes of operations that never succeeded: `3 of 5 failed`.
-pub fn outcomes(count: Operations) -> String {
-    let (fail, info) = (grouped(count.fail), grouped(count.info));
-    let total = grouped(count.total());
-    match (count.fail, count.info) {
-        (0, 0) => "none was tried".to_owned(),
-        (_, 0) => format!("{fail} of {total} failed"),
-        (0, _) => format!("{info} of {total} had no known outcome"),
-        _ => format!("of {total}, {fail} failed and {info} had no known outcome"),
     }
 }
