@@ -59,7 +59,7 @@ impl Stepper<'_> {
         if !self.search.runner.has_exchanges() && self.search.budget.late == 0 {
             self.add_crashes_within(state, &steps, actions);
             actions.extend(steps.drain(..).map(SearchAction::of));
-        } else if self.search.turns {
+        } else if self.search.budget.turns {
             for step in steps.drain(..) {
                 self.add_turns(state, step, actions);
             }
@@ -378,7 +378,7 @@ impl Stepper<'_> {
         action: &PackedAction,
         actions: &mut Vec<PackedAction>,
     ) {
-        let may_break = state.used.breaks < self.search.breaks;
+        let may_break = state.used.breaks < self.search.budget.breaks;
         let may_duplicate = state.used.duplicates < self.search.budget.duplicates;
         if !(may_break || may_duplicate) || self.try_action(state, action).is_none() {
             return;
@@ -494,7 +494,7 @@ impl Stepper<'_> {
 
         // The writes may have reached the disk already, even though the node was not told.
         losses.push(CrashLoss::Last(0));
-        if self.search.unordered_disks {
+        if self.search.budget.unordered_disks {
             if writes > UNORDERED_WRITES_MAX {
                 self.search.partly_reordered.store(1, Ordering::Relaxed);
             }

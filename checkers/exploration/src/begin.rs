@@ -92,7 +92,7 @@ impl InitialState {
         // Nodes may have sent messages when they started.
         if !budget.begin.is_empty() {
             initial.settle(&[])?;
-        } else if options.turns {
+        } else if budget.turns {
             // If the nodes never come to rest, the search says so.
             let _ = initial.settle(&[]);
         }

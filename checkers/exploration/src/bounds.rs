@@ -32,6 +32,9 @@ pub struct Budget {
     pub restarts: Option<u8>,
     /// True if a crash may come in the middle of a step, between two of its effects.
     pub crash_within_steps: bool,
+    /// True if a crash may lose any of the unsynced writes, or tear one. Otherwise it loses all of them or none.
+    #[serde(skip)]
+    pub unordered_disks: bool,
     /// The number of packets that arrive twice.
     pub duplicates: u8,
     /// How many packets are lost where others wait for them: on a link that keeps its order, and answers within an
@@ -43,6 +46,12 @@ pub struct Budget {
     pub in_order: bool,
     /// The size of an action.
     pub grain: Atomicity,
+    /// True to search only turns. The grain must be [`Exchanges`](Atomicity::Exchanges).
+    #[serde(skip)]
+    pub turns: bool,
+    /// The most exchanges that break off after a delivery, or [`Self::ANY_BREAKS`].
+    #[serde(skip)]
+    pub breaks: u8,
     /// The most other nodes that take part in an exchange; `None` for any number.
     pub contacts: Option<u8>,
     /// How many lost packets of exchanges may be in flight at a time, and arrive later.
@@ -60,6 +69,9 @@ pub struct Budget {
 }
 
 impl Budget {
+    /// Allows any number of exchanges to break off. States do not count them then.
+    pub const ANY_BREAKS: u8 = u8::MAX;
+
     /// Returns how many nodes are asked by clients and have timeouts, in a cluster of this size.
     pub(super) fn actors_of(&self, nodes: usize) -> usize {
         self.actors.unwrap_or(nodes).clamp(1, nodes)

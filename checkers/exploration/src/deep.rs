@@ -130,6 +130,7 @@ impl DeepState {
             operations,
             timeouts: Timeouts::of(1),
             crashes: 1,
+            unordered_disks: true,
             ..Budget::default()
         };
         match kind {
@@ -159,7 +160,6 @@ impl DeepState {
             ..SearchConfig::of(self.setup.clone(), budget)
         };
         let options = SearchOptions {
-            unordered_disks: true,
             compares_values: around.compares_values,
             ..SearchOptions::default()
         };

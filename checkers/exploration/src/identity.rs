@@ -52,16 +52,7 @@ impl Search {
             ),
             (
                 "set of bounds",
-                format!(
-                    "{:?}",
-                    (
-                        &self.budget,
-                        self.limits.depth,
-                        self.unordered_disks,
-                        self.breaks,
-                        self.turns
-                    )
-                ),
+                format!("{:?}", (&self.budget, self.limits.depth)),
             ),
             (
                 "set of properties",

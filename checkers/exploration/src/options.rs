@@ -20,8 +20,6 @@ use super::statistics::{TableSizes, UsedBounds};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct SearchOptions {
-    /// True if a crash may lose any of the unsynced writes, or tear one. Otherwise it loses all of them or none.
-    pub unordered_disks: bool,
     /// Checks [`Budget::finally`](super::Budget::finally) on every fair run, instead of on three schedules.
     pub fairness: Option<Fairness>,
     /// The place for what does not fit in memory, and for checkpoints.
@@ -37,12 +35,6 @@ pub struct SearchOptions {
     /// The [states](SearchDetails::violating_state) whose violations do not end the search.
     #[doc(hidden)]
     pub excused: Vec<u64>,
-    /// The most exchanges on a path that break off after a delivery, or [`Self::ANY_BREAKS`].
-    #[doc(hidden)]
-    pub breaks: u8,
-    /// True to search only [turns](super::turns). The grain must be [`Exchanges`](super::Atomicity::Exchanges).
-    #[doc(hidden)]
-    pub turns: bool,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
     #[doc(hidden)]
     pub goal: Option<Goal>,
@@ -57,10 +49,6 @@ pub struct SearchOptions {
 }
 
 impl SearchOptions {
-    /// Allows any number of exchanges to break off. States do not count them then.
-    #[doc(hidden)]
-    pub const ANY_BREAKS: u8 = u8::MAX;
-
     /// Returns whether this process makes the search together with others.
     #[doc(hidden)]
     pub fn has_workers(&self) -> bool {
@@ -201,11 +189,6 @@ pub struct SearchDetails {
     /// What protocol events have checked, if the nodes emit any. A checkpoint does not keep this.
     #[doc(hidden)]
     pub events: Option<EventCoverage>,
-    /// The options of the same names.
-    #[doc(hidden)]
-    pub breaks: u8,
-    #[doc(hidden)]
-    pub turns: bool,
     /// The furthest that its paths got.
     #[doc(hidden)]
     pub reached: Reached,

@@ -66,12 +66,6 @@ pub(super) struct Search {
     pub(super) finally: Option<AnyDatum>,
     /// Looks for fair runs on which that request is never answered.
     pub(super) fair: Option<FairCheck>,
-    /// See [`SearchOptions::unordered_disks`](super::SearchOptions::unordered_disks).
-    pub(super) unordered_disks: bool,
-    /// See [`SearchOptions::breaks`](super::SearchOptions::breaks).
-    pub(super) breaks: u8,
-    /// See [`SearchOptions::turns`](super::SearchOptions::turns).
-    pub(super) turns: bool,
     pub(super) goal: Option<Goal>,
     /// See [`SearchOptions::compares_values`](super::SearchOptions::compares_values).
     pub(super) variants: Option<Arc<Variants>>,
@@ -263,8 +257,6 @@ impl Search {
                 && !is_set(&self.decided),
             history_model: is_set(&self.decided).then(|| self.model.clone()),
             events: self.coverage.events.coverage(),
-            breaks: self.breaks,
-            turns: self.turns,
             reached: self.coverage.reached(),
             violating_state: self.violating_state.get().copied(),
             applied: self.coverage.applied().collect(),

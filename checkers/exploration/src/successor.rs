@@ -6,7 +6,7 @@ use tribunal_histories::{Kind, fingerprint};
 use tribunal_protocols::Step;
 use tribunal_protocols::cluster::Address;
 
-use super::options::SearchOptions;
+use super::bounds::Budget;
 use super::runner::ActionResult;
 use super::state::{BudgetUsed, PackedAction, SearchState};
 use super::stepper::Stepper;
@@ -147,7 +147,7 @@ impl Stepper<'_> {
         if saw == ClientsSaw::Nothing && self.is_needless(state, action) {
             return None;
         }
-        if search.turns && saw < ClientsSaw::Success && self.is_idle_turn(state, action) {
+        if search.budget.turns && saw < ClientsSaw::Success && self.is_idle_turn(state, action) {
             return None;
         }
 
@@ -352,7 +352,7 @@ impl Stepper<'_> {
         used.crashes += u8::from(action.crash.is_some());
         used.duplicates += u8::from(action.duplicated.is_some());
         used.breaks +=
-            u8::from(action.breaks_after.is_some() && search.breaks != SearchOptions::ANY_BREAKS);
+            u8::from(action.breaks_after.is_some() && search.budget.breaks != Budget::ANY_BREAKS);
 
         for entry in std::iter::successors(Some(&steps[action.step]), |it| Some(&steps[it.inner?]))
         {

@@ -34,7 +34,7 @@ const TIMEOUTS_MAX: u8 = 64;
 impl Stepper<'_> {
     /// Returns whether a search of turns must restart a node before anything else happens.
     pub(super) fn must_restart(&self, state: &SearchState) -> bool {
-        self.search.turns
+        self.search.budget.turns
             && self.may_restart(state)
             && !{ self.tables.cluster.nodes_of(&state.cluster) }.all(|node| node.is_up)
     }

@@ -92,14 +92,12 @@ fn run(config: &SearchConfig, options: &SearchOptions) -> (Found, SearchDetails)
         thread::park_timeout(Duration::from_millis(1));
         None
     };
-    explore_with(config.clone(), options, wait).unwrap()
+    explore_with(with_breaks(config.clone()), options, wait).unwrap()
 }
 
-fn with_breaks() -> SearchOptions {
-    SearchOptions {
-        breaks: SearchOptions::ANY_BREAKS,
-        ..SearchOptions::default()
-    }
+fn with_breaks(mut config: SearchConfig) -> SearchConfig {
+    config.budget.breaks = Budget::ANY_BREAKS;
+    config
 }
 
 /// A state of the search that clones.
@@ -193,7 +191,7 @@ impl Cloned {
 
 /// Requires the same states or the same shortest violation as a search that clones. Returns whether there is a violation.
 fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
-    let search = search_of(config.clone(), &with_breaks()).unwrap();
+    let search = search_of(with_breaks(config.clone()), &SearchOptions::default()).unwrap();
     let mut level = vec![Cloned::first(&search)];
     let mut seen = BTreeSet::from([level[0].fingerprint(&search.renamings)]);
     let (mut depth, mut violated) = (0, Vec::from_iter(level[0].violation(&search)));
@@ -216,7 +214,7 @@ fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
     }
 
     config.limits.depth = Some(depth);
-    let (found, _) = run(&config, &with_breaks());
+    let (found, _) = run(&config, &SearchOptions::default());
     match found.counterexample {
         Some(path) => assert!(
             violated.contains(&&*path.violated) && path.actions == depth,
@@ -323,7 +321,7 @@ fn every_grain_and_fault_does_the_same_on_a_real_cluster() {
                 ..config.budget
             };
 
-            let search = search_of(config, &with_breaks()).unwrap();
+            let search = search_of(with_breaks(config), &SearchOptions::default()).unwrap();
             (0..4).for_each(|walk| assert_same_walk(&search, walk));
         }
     }
@@ -398,8 +396,8 @@ fn counts_depend_neither_on_the_engine_nor_on_threads_or_memory() {
     for grain in [Atomicity::Packets, Atomicity::Exchanges] {
         let mut config = elections(3, 2);
         config.budget.grain = grain;
-        let counts = |config: &SearchConfig, options| {
-            let (found, details) = run(config, &options);
+        let counts = |config: &SearchConfig| {
+            let (found, details) = run(config, &SearchOptions::default());
             (
                 found.progress.distinct,
                 found.progress.generated,
@@ -407,15 +405,15 @@ fn counts_depend_neither_on_the_engine_nor_on_threads_or_memory() {
                 details.used,
             )
         };
-        let expected = counts(&config, with_breaks());
+        let expected = counts(&config);
 
         config.threads = 3;
         config.strategy = Strategy::DepthFirst;
-        assert_eq!(counts(&config, with_breaks()), expected, "{grain:?}");
+        assert_eq!(counts(&config), expected, "{grain:?}");
 
         config.strategy = Strategy::BreadthFirst;
         config.limits.memory_bytes = Some(0);
-        assert_eq!(counts(&config, with_breaks()), expected, "{grain:?}");
+        assert_eq!(counts(&config), expected, "{grain:?}");
     }
 }
 
@@ -435,7 +433,7 @@ fn only_bounds_that_a_path_uses_are_reported() {
         ..config.budget
     };
 
-    let used = run(&config, &with_breaks()).1.used;
+    let used = run(&config, &SearchOptions::default()).1.used;
     assert_eq!(
         (used.term, used.duplicates, used.late, used.crashes),
         (1, 1, 1, 0)
@@ -450,7 +448,7 @@ fn a_goal_gets_a_shortest_path() {
     let has_entry = |logs: &dyn Logs| logs.log(NodeId(2)).last_index() > 0;
     let options = SearchOptions {
         goal: Some(Goal::Holds(Arc::new(has_entry))),
-        ..with_breaks()
+        ..SearchOptions::default()
     };
 
     let path = run(&elections(3, 1), &options).0.counterexample.unwrap();

@@ -24,11 +24,11 @@ const COARSE: [Atomicity; 4] = [
 const NO_PRE_VOTE: &[(&str, &str)] = &[("pre_vote", "false")];
 
 fn finds(config: &SearchConfig, grain: Atomicity, breaks: u8) -> bool {
-    let (mut config, mut options) = (config.clone(), SearchOptions::default());
+    let mut config = config.clone();
     config.budget.grain = grain;
-    options.breaks = breaks;
+    config.budget.breaks = breaks;
 
-    let searched = explore_with(config, &options, &mut |_| {
+    let searched = explore_with(config, &SearchOptions::default(), &mut |_| {
         thread::park_timeout(Duration::from_millis(10));
         None
     });
@@ -58,7 +58,7 @@ fn compare<N: Explored>(
         let grains = Vec::from_iter(
             COARSE
                 .into_iter()
-                .filter(|grain| !finds(&config, *grain, SearchOptions::ANY_BREAKS)),
+                .filter(|grain| !finds(&config, *grain, Budget::ANY_BREAKS)),
         );
         missed.extend((!grains.is_empty()).then(|| format!("{} {grains:?}", bug.id)));
     }

@@ -5,7 +5,7 @@
 
 use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Asked, Atomicity, Programs, SearchOptions, Timeouts};
+use tribunal_exploration::{Asked, Atomicity, Budget, Programs, Timeouts};
 use tribunal_report::claim::{Bound, Bounds};
 
 use super::search::{SearchSummary, Subject};
@@ -30,10 +30,10 @@ impl SearchSummary<'_> {
 
     /// Returns the row of the limit on exchanges that break off, if the grain has any.
     fn breaks(&self) -> Option<Bound> {
-        let breaks = self.details.breaks;
+        let breaks = self.budget.breaks;
         let (text, value) = match breaks {
             0 => ("no such step breaks off".to_owned(), breaks.to_string()),
-            SearchOptions::ANY_BREAKS => {
+            Budget::ANY_BREAKS => {
                 let any = if self.is_actor() { "u8::MAX" } else { "any" };
                 ("any such step may break off".to_owned(), any.to_owned())
             }
@@ -281,7 +281,7 @@ impl SearchSummary<'_> {
             ));
         }
 
-        if let Some((name, text, _)) = describe_grain(budget.grain, self.details.turns) {
+        if let Some((name, text, _)) = describe_grain(budget.grain, budget.turns) {
             rows.push(Bound::new(text, self.grain_flag(name)));
         }
 

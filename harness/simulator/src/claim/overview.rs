@@ -53,8 +53,7 @@ impl Overview {
         self.claim.cover(search.coverage());
         self.claim.searches.push(bounds);
 
-        if let Some((name, _, skipped)) = describe_grain(search.budget.grain, search.details.turns)
-        {
+        if let Some((name, _, skipped)) = describe_grain(search.budget.grain, search.budget.turns) {
             let line = format!("{}: {skipped}", search.grain_flag(name));
             if !self.skipped.contains(&line) {
                 self.skipped.push(line);

@@ -155,8 +155,8 @@ impl<'a, T: Target> Deepening<'a, T> {
             series = earlier;
         }
 
-        let (request, options) = self.open.search(&series);
-        let (attempt, stop) = self.target.search(request, &options)?;
+        let request = self.open.search(&series);
+        let (attempt, stop) = self.target.search(request, &self.open.options)?;
         Ok(self.record(series, attempt, stop))
     }
 

@@ -69,8 +69,8 @@ impl<Notes> Attempt<Notes> {
 
         let mut clients = inner.operations.iter().zip(&outer.operations);
         inner.begin == outer.begin
-            && self.details.turns == other.details.turns
-            && (inner.grain == outer.grain && self.details.breaks <= other.details.breaks
+            && inner.turns == outer.turns
+            && (inner.grain == outer.grain && inner.breaks <= outer.breaks
                 || outer.grain == Atomicity::Packets)
             && inner.contacts.unwrap_or(u8::MAX) <= outer.contacts.unwrap_or(u8::MAX)
             && inner.operations.len() <= outer.operations.len()

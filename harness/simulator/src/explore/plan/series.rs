@@ -276,15 +276,15 @@ impl OpenBounds {
     }
 
     /// Returns the next search of a series.
-    pub(super) fn search(&self, series: &Series) -> (ExploreRequest, SearchOptions) {
+    pub(super) fn search(&self, series: &Series) -> ExploreRequest {
         let [actors, timeouts, clients, waits, breaks] = series.raised;
-        let (mut request, mut options) = (self.request.clone(), self.options.clone());
+        let mut request = self.request.clone();
         request.budget = series.fixed.clone();
         request.limits.states = request.limits.states.or(series.states_max);
-        options.breaks = self.breaks.unwrap_or(breaks as u8);
-        options.turns |= series.has_turns();
+        request.budget.breaks = self.breaks.unwrap_or(breaks as u8);
+        request.budget.turns |= series.has_turns();
         if series.kind == Kind::Single {
-            return (request, options);
+            return request;
         }
 
         let budget = &mut request.budget;
@@ -297,7 +297,7 @@ impl OpenBounds {
             let waits = (waits > 0).then(|| (Programs::WAIT.to_owned(), Some(waits as u8)));
             budget.timeouts.named.extend(waits);
         }
-        (request, options)
+        request
     }
 
     /// Returns the series after a search that visited every state, unless all its bounds are at their limits.

@@ -105,7 +105,7 @@ impl<A: Actor> Explore<A> {
     #[must_use]
     pub fn grain(mut self, grain: Grain) -> Self {
         self.has_grain = true;
-        self.options.turns = grain == Grain::Turns;
+        self.request.budget.turns = grain == Grain::Turns;
         self.request.budget.grain = match grain {
             Grain::Packets => Atomicity::Packets,
             Grain::Answers => Atomicity::Answers,
@@ -176,7 +176,7 @@ impl<A: Actor> Explore<A> {
     /// Like [`slow_disks`](Self::slow_disks), but a crash may lose any of the pending saves, instead of all or none.
     #[must_use]
     pub fn unordered_disks(mut self) -> Self {
-        self.options.unordered_disks = true;
+        self.request.budget.unordered_disks = true;
         self.request.sync = SyncMode::Explicit;
         self
     }

@@ -173,10 +173,10 @@ impl Searcher {
         request.budget = Budget {
             operations: request.budget.operations,
             grain: Atomicity::Exchanges,
+            turns: true,
             ..Budget::default()
         };
-        let mut options = SearchOptions::default();
-        options.turns = true;
+        let options = SearchOptions::default();
 
         let (explored, _) =
             explore_protocol_with(self.protocol, &request, &options, &mut |_| self.watch())?;
@@ -195,8 +195,7 @@ impl Searcher {
     ) -> Result<Result<Witness, Doubt>, Failure> {
         let mut found = Err(Witness::never_held(name));
         for attempt in &results.searches {
-            let mut options = open.options.clone();
-            (options.breaks, options.turns) = (attempt.details.breaks, attempt.details.turns);
+            let options = open.options.clone();
             let mut request = attempt.request.clone();
             request.limits.states = self.limits.states;
 
@@ -242,14 +241,13 @@ impl Target for Searcher {
         options: &SearchOptions,
     ) -> anyhow::Result<(Attempt<()>, Stop)> {
         request.limits.states = self.allowance.or(request.limits.states);
-        let mut options = options.clone();
-        if matches!(request.strategy, Strategy::RandomWalks { .. }) && options.breaks == 0 {
-            options.breaks = SearchOptions::ANY_BREAKS;
+        if matches!(request.strategy, Strategy::RandomWalks { .. }) && request.budget.breaks == 0 {
+            request.budget.breaks = Budget::ANY_BREAKS;
         }
 
         let mut limit = None;
         let (mut explored, details) =
-            explore_protocol_with(self.protocol, &request, &options, &mut |_| {
+            explore_protocol_with(self.protocol, &request, options, &mut |_| {
                 limit = self.watch();
                 limit.clone()
             })?;

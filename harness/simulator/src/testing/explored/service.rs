@@ -49,6 +49,8 @@ impl ServiceCheck<'_> {
             budget: Budget {
                 timeouts: Timeouts::of(TIMEOUTS),
                 grain: Atomicity::Exchanges,
+                // Turns leave out the requests that a node refuses.
+                turns: budget.asked != Asked::Own,
                 in_order: self.open.request.budget.in_order,
                 ..budget
             },
@@ -57,8 +59,6 @@ impl ServiceCheck<'_> {
         request.limits.states = Some(STATES);
         let mut options = SearchOptions::default();
         options.compares_values = true;
-        // Turns leave out the requests that a node refuses.
-        options.turns = request.budget.asked != Asked::Own;
 
         let (explored, _) =
             explore_protocol_with(self.protocol, &request, &options, &mut |_| None).ok()?;

@@ -1,6 +1,6 @@
 //! Parses the bounds and reductions of a search.
 
-use tribunal_exploration::{Asked, Atomicity, KINDS_MAX, Reductions, SearchOptions, Timeouts};
+use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Reductions, Timeouts};
 use tribunal_simulator::explore::ExploreRequest;
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
@@ -31,7 +31,7 @@ pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
 
 pub(super) fn breaks(text: &str) -> Result<u8, &'static str> {
     match text {
-        "any" => Ok(SearchOptions::ANY_BREAKS),
+        "any" => Ok(Budget::ANY_BREAKS),
         number => number
             .parse()
             .map_err(|_| "expected a number up to 255, or `any`"),
@@ -50,7 +50,7 @@ pub(super) fn asked(text: &str) -> Result<Asked, String> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Grain {
     pub(super) atomicity: Atomicity,
-    /// See [`SearchOptions::turns`].
+    /// See [`Budget::turns`].
     pub(super) turns: bool,
 }
 

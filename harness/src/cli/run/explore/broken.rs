@@ -5,7 +5,7 @@
 //! does not wait for all of them.
 
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Cut, SearchOptions};
+use tribunal_exploration::{Budget, Cut};
 use tribunal_report::Fact;
 
 use super::flags::{Args, SearchOrder};
@@ -40,13 +40,12 @@ pub(super) fn search(
     args.strategy = SearchOrder::Bfs;
 
     let mut widest = None;
-    for breaks in [1, SearchOptions::ANY_BREAKS] {
-        let mut options = args.options()?;
-        options.breaks = breaks;
+    for breaks in [1, Budget::ANY_BREAKS] {
+        args.bounds.breaks = Some(breaks);
         watcher.has_peers = false;
         watcher.begin_search("broken exchanges: ".to_owned());
 
-        let searched = FinishedSearch::run(&args, whole.protocol, options, watcher)?;
+        let searched = FinishedSearch::run(&args, whole.protocol, args.options()?, watcher)?;
         if searched.violated().is_some() {
             return Ok(Some(searched));
         }
@@ -64,7 +63,7 @@ pub(super) fn fact(searched: &FinishedSearch) -> Fact {
     let text = match (
         &searched.explored.cut,
         searched.summary().is_complete,
-        searched.options.breaks,
+        searched.request.budget.breaks,
     ) {
         (Some(Cut::Stopped(why)), ..) => format!("sampled in {states}, until {why}"),
         (_, false, _) => format!("sampled in {states}; to exhaust them, add --breaks 1"),

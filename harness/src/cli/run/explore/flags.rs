@@ -411,6 +411,7 @@ impl Args {
     /// Returns whether the user has not said what to search.
     pub(super) fn has_no_bounds(&self) -> bool {
         let bounds = Budget {
+            breaks: 0,
             finally: None,
             ..self.budget()
         };
@@ -418,7 +419,6 @@ impl Args {
             && self.set.is_empty()
             && self.bounds.nodes == NODES
             && self.bounds.sync == SyncMode::Immediate
-            && !self.bounds.unordered_disks
     }
 
     /// Returns whether the user has chosen one search, instead of the recommended ones.
@@ -508,12 +508,6 @@ impl Args {
         }
 
         let mut options = SearchOptions::default();
-        options.turns = self.bounds.grain.turns;
-        options.unordered_disks = self.bounds.unordered_disks;
-        options.breaks = self.bounds.breaks.unwrap_or(match self.strategy {
-            SearchOrder::Random => SearchOptions::ANY_BREAKS,
-            _ => 0,
-        });
         options.fairness = self.fairness.map(|assumption| match assumption {
             Assumption::Weak => Fairness::Weak,
             Assumption::SingleLeader => Fairness::SingleLeader,
@@ -535,11 +529,17 @@ impl Args {
             crashes: bounds.crashes,
             restarts: bounds.restarts,
             crash_within_steps: bounds.crash_within_steps,
+            unordered_disks: bounds.unordered_disks,
             duplicates: bounds.duplicates,
             drops: bounds.drops,
             cuts: bounds.cuts,
             in_order: bounds.delivery == ArrivalOrder::Fifo,
             grain: bounds.grain.atomicity,
+            turns: bounds.grain.turns,
+            breaks: bounds.breaks.unwrap_or(match self.strategy {
+                SearchOrder::Random => Budget::ANY_BREAKS,
+                _ => 0,
+            }),
             contacts: bounds.contacts,
             late: bounds.late,
             silent_start: bounds.silent_start,

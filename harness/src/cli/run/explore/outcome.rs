@@ -5,7 +5,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::{Atomicity, SearchOptions, Shard};
+use tribunal_exploration::{Atomicity, Budget, Shard};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::{Claim, Coverage, Extent, SMOKE_TEST_STATES};
 use tribunal_report::directory::write_json;
@@ -299,7 +299,7 @@ impl Outcome {
         };
         if let Some(searched) = &self.broken {
             json["broken_exchanges"] = json!({
-                "breaks": Some(searched.options.breaks).filter(|it| *it != SearchOptions::ANY_BREAKS),
+                "breaks": Some(searched.request.budget.breaks).filter(|it| *it != Budget::ANY_BREAKS),
                 "states": searched.states(),
                 "is_complete": searched.summary().is_complete,
             });

@@ -312,8 +312,7 @@ impl<'a> Rounds<'a> {
                 // Not every protocol can have any number of nodes. And no clock ends a lease in a search.
                 let request = args.request(self.protocol)?;
                 let is_wider = (request.nodes, &request.budget)
-                    != (search.args.bounds.nodes.into(), &search.args.budget())
-                    || args.bounds.breaks != search.args.bounds.breaks;
+                    != (search.args.bounds.nodes.into(), &search.args.budget());
                 if is_wider
                     && config_of(steps, &request).is_ok_and(|config| !config.trusts_clocks())
                 {

@@ -23,7 +23,6 @@ impl Scope {
         protocol: &'static dyn Implementation,
         request: &ExploreRequest,
         tested: &[&str],
-        has_turns: bool,
     ) -> anyhow::Result<Self> {
         let default = serde_json::to_value(protocol.config(request.nodes))?;
         let config = serde_json::to_value(config_of(protocol, request)?)?;
@@ -43,7 +42,7 @@ impl Scope {
             enabled,
             disabled,
             unexercised,
-            left_out: left_out(request.budget.grain, has_turns),
+            left_out: left_out(request.budget.grain, request.budget.turns),
         })
     }
 

@@ -64,7 +64,7 @@ impl FinishedSearch {
         });
         let (explored, details) = explored.map_err(Failure::usage)?;
         Ok(Self {
-            scope: Scope::of(steps, &request, &explored.tested, options.turns)?,
+            scope: Scope::of(steps, &request, &explored.tested)?,
             protocol,
             request,
             options,
@@ -163,7 +163,7 @@ impl FinishedSearch {
         if self.request.sync == SyncMode::Explicit {
             add("writes reach the disk later", "--sync explicit");
         }
-        if self.options.unordered_disks {
+        if self.request.budget.unordered_disks {
             add("unordered disks", "--unordered-disks");
         }
         for setting in self.scope.settings() {

@@ -124,8 +124,8 @@ fn json_of(attempt: &Attempt) -> serde_json::Value {
     let (budget, details) = (attempt.budget(), &attempt.details);
     json!({
         "budget": budget,
-        "breaks": budget.grain.can_break_off().then_some(details.breaks),
-        "turns": details.turns,
+        "breaks": budget.grain.can_break_off().then_some(budget.breaks),
+        "turns": budget.turns,
         "progress": attempt.explored.progress,
         "cut": attempt.explored.cut,
         "events": details.events,

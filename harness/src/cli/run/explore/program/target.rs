@@ -146,8 +146,7 @@ impl<'a> Program<'a> {
                 continue;
             };
 
-            let mut options = self.open.options.clone();
-            (options.breaks, options.turns) = (attempt.details.breaks, attempt.details.turns);
+            let options = self.open.options.clone();
             self.watcher.restart_clock();
             let watch = &mut |_: &Progress, _| self.watcher.wait(name);
             match self
