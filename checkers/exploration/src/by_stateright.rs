@@ -13,8 +13,8 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use super::Progress;
 use super::bounds::{Limits, Strategy};
 use super::config::{SearchConfig, search_of};
-use super::found::{Cut, Found, found};
-use super::options::{SearchDetails, SearchError, SearchOptions};
+use super::found::{Cut, Exploration, found};
+use super::options::{SearchError, SearchOptions};
 use super::route::Route;
 use super::search::Search;
 use super::state::SearchState;
@@ -131,7 +131,7 @@ pub(super) fn search(
     question: SearchConfig,
     options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<(Found, SearchDetails), SearchError> {
+) -> Result<Exploration, SearchError> {
     let (limits, strategy, threads) = (question.limits, question.strategy, question.threads);
     let model = Checked {
         search: search_of(question, options)?,
@@ -154,7 +154,7 @@ fn finish(
     checker: impl Checker<Checked>,
     limits: Limits,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> (Found, SearchDetails) {
+) -> Exploration {
     let mut cut = None;
     while cut.is_none() && !checker.is_done() {
         let progress = measure(&checker);
@@ -179,8 +179,7 @@ fn finish(
         cut = cut.or_else(|| Cut::of_states(&measure(&checker), limits));
     }
 
-    let found = found(search, measure(&checker), cut, path);
-    (found, search.details())
+    found(search, measure(&checker), cut, path)
 }
 
 fn measure(checker: &impl Checker<Checked>) -> Progress {

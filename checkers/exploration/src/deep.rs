@@ -11,7 +11,7 @@ use tribunal_protocols::{Cluster, Step};
 use super::begin::{InitialState, QuestionError};
 use super::bounds::{Atomicity, Budget, Limits, Reductions, Timeouts};
 use super::config::{SearchConfig, search_from};
-use super::found::Found;
+use super::found::Exploration;
 use super::levels::search_here;
 use super::options::SearchOptions;
 use super::runner::has_cut;
@@ -123,7 +123,7 @@ impl DeepState {
         &self,
         kind: Neighbourhood,
         around: &Surroundings<'_>,
-    ) -> Result<Found, QuestionError> {
+    ) -> Result<Exploration, QuestionError> {
         let mut operations = vec![Vec::new(); self.clients];
         operations.push(Vec::from_iter(around.operation.clone()));
         let mut budget = Budget {

@@ -14,7 +14,7 @@
 //! };
 //!
 //! let found = explore(SearchConfig::of(setup, budget), &mut |_| None)?;
-//! assert!(found.counterexample.is_none() && found.cut.is_none());
+//! assert!(found.path.is_none() && found.cut.is_none());
 //! # Ok::<(), tribunal_exploration::QuestionError>(())
 //! ```
 //!
@@ -98,10 +98,10 @@ pub use explorer::serve_with;
 pub use explorer::{Draw, serve};
 #[doc(hidden)]
 pub use fair::{LOOP_BEGINS, loop_of};
-pub use found::{Cut, Found, SearchPath};
+pub use found::{Cut, Exploration, SearchPath};
 #[doc(hidden)]
 pub use identity::this_build;
-pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, Storage};
+pub use options::{Engine, Fairness, SearchError, SearchOptions, Shard, Storage};
 #[doc(hidden)]
 pub use options::{Goal, WorkerShare, Workers};
 #[doc(hidden)]
@@ -125,9 +125,9 @@ pub use trace_bounds::{MessageScope, TraceBounds};
 pub fn explore(
     question: SearchConfig,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<Found, QuestionError> {
+) -> Result<Exploration, QuestionError> {
     match explore_with(question, &SearchOptions::default(), watch) {
-        Ok((found, _)) => Ok(found),
+        Ok(found) => Ok(found),
         Err(SearchError::Question(error)) => Err(error),
         Err(
             SearchError::Checkpoint { .. } | SearchError::Executable(_) | SearchError::Workers(_),
@@ -145,16 +145,15 @@ pub fn explore_with(
     question: SearchConfig,
     options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<(Found, SearchDetails), SearchError> {
+) -> Result<Exploration, SearchError> {
     let threads = question.threads;
     if let Strategy::RandomWalks { seed } = question.strategy {
         let search = search_of(question, options)?;
         let found = walks::walk(&search, seed, threads, watch);
-        let details = SearchDetails {
+        return Ok(Exploration {
             engine: Engine::RandomWalks,
-            ..search.details()
-        };
-        return Ok((found, details));
+            ..found
+        });
     }
 
     #[cfg(feature = "workers")]

@@ -1,4 +1,4 @@
-//! The options of a search besides its [configuration](super::SearchConfig), and what it reports about them.
+//! The options of a search besides its [configuration](super::SearchConfig).
 
 use std::fmt;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -7,14 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
-use tribunal_checkers::properties::events::EventCoverage;
-use tribunal_histories::{Logs, Trace};
+use tribunal_histories::Logs;
 
 use super::begin::QuestionError;
 use super::bounds::Programs;
-use super::reached::Reached;
-use super::shard::ShardSummary;
-use super::statistics::{TableSizes, UsedBounds};
 
 /// Further options of a search. The default changes nothing.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +28,7 @@ pub struct SearchOptions {
     /// Set if the nodes stand for external programs.
     #[doc(hidden)]
     pub programs: Option<Programs>,
-    /// The [states](SearchDetails::violating_state) whose violations do not end the search.
+    /// The [states](super::Exploration::violating_state) whose violations do not end the search.
     #[doc(hidden)]
     pub excused: Vec<u64>,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
@@ -165,54 +161,6 @@ pub enum Engine {
     RandomWalks,
     /// Our breadth-first search, by several processes on timely dataflow.
     Workers,
-}
-
-/// Details of a search, besides its [result](super::Found).
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct SearchDetails {
-    /// The engine.
-    pub engine: Engine,
-    /// The number of states in the checkpoint from which it continued.
-    pub resumed_from: Option<usize>,
-    /// The number of states without faults in which no fair cycle was found.
-    pub fair_states: usize,
-    /// The part that a shard contributes to the verdict.
-    pub shard: Option<ShardSummary>,
-    /// The number of unsynced writes that were reordered, if a crash met more of them.
-    pub reordered_writes: Option<usize>,
-    /// True if clients' histories were checked, but none had a verdict.
-    pub are_histories_undecided: bool,
-    /// The model that judged the clients' histories, if any of them had a verdict.
-    #[doc(hidden)]
-    pub history_model: Option<String>,
-    /// What protocol events have checked, if the nodes emit any. A checkpoint does not keep this.
-    #[doc(hidden)]
-    pub events: Option<EventCoverage>,
-    /// The furthest that its paths got.
-    #[doc(hidden)]
-    pub reached: Reached,
-    /// The fingerprint of the state in which the counterexample ends.
-    #[doc(hidden)]
-    pub violating_state: Option<u64>,
-    /// The share of each worker, if there were workers.
-    #[doc(hidden)]
-    pub workers: Vec<WorkerShare>,
-    /// For each property, by its id, the number of transitions that tested it.
-    #[doc(hidden)]
-    pub applied: Vec<(&'static str, u64)>,
-    /// The number of clients' histories that were judged.
-    #[doc(hidden)]
-    pub histories: usize,
-    /// The number of values of each part of a state.
-    #[doc(hidden)]
-    pub sizes: TableSizes,
-    /// The bounds that paths have used.
-    #[doc(hidden)]
-    pub used: UsedBounds,
-    /// The trace to the [goal](SearchOptions::goal). The caller that records traces sets it.
-    #[doc(hidden)]
-    pub witness: Option<Trace>,
 }
 
 /// An error that prevents a search with options from starting.

@@ -16,13 +16,13 @@ use tribunal_protocols::explored::Names;
 use super::alike::names_matter;
 use super::answered::AnsweredOperations;
 use super::begin::InitialState;
-use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions, UNORDERED_WRITES_MAX};
+use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions};
 use super::cost::Cost;
 use super::coverage::{Coverage, probe_bits};
 use super::events::EventCounts;
 use super::fair::FairCheck;
 use super::known::KnownAnswers;
-use super::options::{Goal, SearchDetails};
+use super::options::Goal;
 use super::peaks::Peaks;
 use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::ActionRunner;
@@ -244,30 +244,6 @@ impl Search {
             self.verdicts.count()
         } else {
             0
-        }
-    }
-
-    /// Returns the details that do not depend on the engine.
-    pub(super) fn details(&self) -> SearchDetails {
-        let is_set = |flag: &AtomicU64| flag.load(Ordering::Relaxed) > 0;
-        SearchDetails {
-            fair_states: self.fair.as_ref().map_or(0, FairCheck::states),
-            reordered_writes: is_set(&self.partly_reordered).then_some(UNORDERED_WRITES_MAX),
-            are_histories_undecided: (self.verdicts.count() > 0 || self.checks_convergence())
-                && !is_set(&self.decided),
-            history_model: is_set(&self.decided).then(|| self.model.clone()),
-            events: self.coverage.events.coverage(),
-            reached: self.coverage.reached(),
-            violating_state: self.violating_state.get().copied(),
-            applied: self.coverage.applied().collect(),
-            histories: self.judged_histories(),
-            sizes: self
-                .workspaces
-                .sizes(self.setup.config.nodes(), &self.properties),
-            used: self
-                .peaks
-                .used(&self.budget.timeouts, self.workspaces.timers()),
-            ..SearchDetails::default()
         }
     }
 

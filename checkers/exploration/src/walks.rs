@@ -16,7 +16,7 @@ use tribunal_histories::fingerprint;
 use tribunal_protocols::Step;
 
 use super::Progress;
-use super::found::{Cut, Found, found};
+use super::found::{Cut, Exploration, found};
 use super::route::Route;
 use super::search::Search;
 use super::state::SearchState;
@@ -72,7 +72,7 @@ pub(super) fn walk(
     seed: u64,
     threads: usize,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Found {
+) -> Exploration {
     let shared = SharedProgress::default();
     let threads = threads.max(1);
     let states_max = search.limits.states;

@@ -3,7 +3,6 @@
 pub mod deep;
 pub mod plan;
 
-use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
 use tribunal_engine::conclude::{Doubt, ledger};
 use tribunal_engine::judge::LINEARIZABILITY;
@@ -11,8 +10,8 @@ use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{
-    Budget, Cut, Found, Goal, Limits, Progress, QuestionError, Reductions, SearchConfig,
-    SearchDetails, SearchOptions, Strategy, explore, explore_with,
+    Budget, Cut, Exploration, Goal, Limits, Progress, QuestionError, Reductions, SearchConfig,
+    SearchOptions, Strategy, explore, explore_with,
 };
 use tribunal_histories::Trace;
 use tribunal_protocols::Bugs;
@@ -52,62 +51,6 @@ pub struct ExploreRequest {
 /// A remark on counterexamples of clusters with leases.
 const NO_CLOCK: &str = "Leases rely on bounded clock drift, and a search has no clock: this is a bug only if a simulation finds it too.";
 
-/// The result of a search.
-#[derive(Debug, Default, Serialize)]
-pub struct Exploration {
-    /// The progress of the search.
-    pub progress: Progress,
-    /// Why it is not complete; `None` if it is.
-    pub cut: Option<Cut>,
-    /// The probability that two different states were taken for equal.
-    pub collision_chance: f64,
-    /// The number of steps that were taken, by kind.
-    pub steps: Vec<(&'static str, u64)>,
-    /// The probes that were hit.
-    pub probes: Vec<&'static str>,
-    /// The properties that were tested.
-    pub tested: Vec<&'static str>,
-    /// The operations of clients that succeeded in no state.
-    #[serde(skip)]
-    pub unanswered: Vec<String>,
-    /// From how many states a healed cluster was asked to answer (`--finally`).
-    pub healed: usize,
-    /// How many renamings of nodes were tried for each state, because of symmetry.
-    pub renamings: usize,
-    /// The violated property, if there is a counterexample.
-    pub violated: Option<String>,
-    /// Why it is violated, in sentences.
-    pub because: Vec<String>,
-    /// How many actions of the search lead to the violation.
-    #[serde(rename = "moves")]
-    pub actions: Option<usize>,
-    /// For each of these actions, its index among those that were possible. [`serve`] shows the end of the path at
-    /// `/#/steps/0/3/1`.
-    #[serde(skip)]
-    pub places: Vec<usize>,
-    /// The steps that lead to the violation, if there is one.
-    #[serde(skip)]
-    pub counterexample: Option<Trace>,
-}
-
-impl Exploration {
-    /// Returns the figures of a search, without its counterexample.
-    pub fn of(found: &Found) -> Self {
-        Self {
-            collision_chance: found.collision_chance(),
-            progress: found.progress,
-            cut: found.cut.clone(),
-            steps: found.steps.clone(),
-            probes: found.probes.clone(),
-            tested: found.tested.clone(),
-            unanswered: found.unanswered.clone(),
-            healed: found.healed,
-            renamings: found.renamings,
-            ..Self::default()
-        }
-    }
-}
-
 /// Why a search cannot be run.
 #[derive(Debug, thiserror::Error)]
 pub enum ExploreError {
@@ -142,31 +85,31 @@ pub fn explore_protocol_with(
     request: &ExploreRequest,
     options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> anyhow::Result<(Exploration, SearchDetails)> {
+) -> anyhow::Result<Exploration> {
     let config = search_config(protocol, request)?;
-    let (mut found, mut details) = explore_with(config.clone(), options, watch)?;
-    if let Some(shard) = &mut details.shard {
+    let mut found = explore_with(config.clone(), options, watch)?;
+    if let Some(shard) = &mut found.shard {
         shard
             .silent
             .retain(|operation| is_of_client(protocol, operation));
     }
+
     if let Some(path) = found
-        .counterexample
-        .take_if(|path| path.violated == Goal::REACHED)
+        .path
+        .as_ref()
+        .filter(|it| it.violated == Goal::REACHED)
     {
         let limits = tribunal_checkers::Limits::default();
-        details.witness = Some(record(&config.setup, &path.steps, &config.model, None, limits).0);
-        let exploration = Exploration {
-            actions: Some(path.actions),
-            ..conclude_search(&config, found)
-        };
-        return Ok((exploration, details));
+        found.witness = Some(record(&config.setup, &path.steps, &config.model, None, limits).0);
+        found.actions = Some(path.actions);
+        return Ok(found);
     }
+
     // Another shard may have tested what this one has not.
     if options.shard.is_none() {
         found = with_gaps(protocol, found);
     }
-    Ok((conclude_search(&config, found), details))
+    Ok(conclude_search(&config, found))
 }
 
 /// Clients do not see what becomes of a change of the cluster: it is an event of the nemesis.
@@ -197,36 +140,33 @@ pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
 }
 
 /// Lists the reasons why a search may have missed a violation. `describe` puts its cut into words.
-pub fn doubts(
-    cut: Option<&Cut>,
-    details: &SearchDetails,
-    describe: fn(&Cut) -> String,
-) -> Vec<Doubt> {
-    let writes = details
+pub fn doubts(explored: &Exploration, describe: fn(&Cut) -> String) -> Vec<Doubt> {
+    let writes = explored
         .reordered_writes
         .map(|reordered| Omission::WritesNotReordered { reordered });
-    let histories = details
+    let histories = explored
         .are_histories_undecided
         .then_some(Omission::HistoriesUndecided);
-    let events = ledger::events::rows(details.events.as_ref(), [], &Default::default());
+    let events = ledger::events::rows(explored.events.as_ref(), [], &Default::default());
 
+    let cut = explored.cut.as_ref();
     let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(cut, describe(cut))));
     doubts.extend(writes.into_iter().chain(histories).map(Doubt::Omitted));
     doubts.extend(Doubt::among(&events));
     doubts
 }
 
-fn with_gaps(protocol: &dyn Implementation, mut found: Found) -> Found {
+fn with_gaps(protocol: &dyn Implementation, mut found: Exploration) -> Exploration {
     found
         .silent
         .retain(|operation| is_of_client(protocol, operation));
-    if found.counterexample.is_none() && found.cut.is_none() {
+    if found.path.is_none() && found.cut.is_none() {
         found.cut = gap(found.has_judged(), &found.silent);
     }
     found
 }
 
-fn conclude_search(config: &SearchConfig, found: Found) -> Exploration {
+fn conclude_search(config: &SearchConfig, found: Exploration) -> Exploration {
     let is_walk = matches!(config.strategy, Strategy::RandomWalks { .. });
     conclude(
         &config.setup,
@@ -242,11 +182,10 @@ fn conclude(
     setup: &Setup,
     model: &str,
     finally: Option<&str>,
-    found: Found,
+    mut exploration: Exploration,
     shrinks: bool,
 ) -> Exploration {
-    let mut exploration = Exploration::of(&found);
-    let Some(path) = found.counterexample else {
+    let Some(path) = &exploration.path else {
         return exploration;
     };
 
@@ -279,10 +218,9 @@ fn conclude(
     exploration.violated = Some(if path.violated == LINEARIZABILITY {
         trace.end.violated.clone()
     } else {
-        path.violated
+        path.violated.clone()
     });
     exploration.because = because;
-    exploration.places = path.places;
     exploration.counterexample = Some(trace);
     exploration
 }

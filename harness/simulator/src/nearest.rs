@@ -125,7 +125,7 @@ fn search(
             );
             let found =
                 explore(config, watch).expect("a neighbourhood has no operations of its own");
-            let path = found.counterexample.as_ref();
+            let path = found.path.as_ref();
             let failing = path.map(|path| shrinker.fails(&path.steps));
             (found, failing)
         };

@@ -214,8 +214,8 @@ fn ours_with((question, options): (SearchConfig, SearchOptions)) -> Reached {
             wait();
             None
         });
-        let (found, _) = found.expect("the operations are the protocol's");
-        assert!(found.counterexample.is_none() && found.cut.is_none());
+        let found = found.expect("the operations are the protocol's");
+        assert!(found.path.is_none() && found.cut.is_none());
         (found.progress.generated, found.progress.distinct)
     })
 }

@@ -39,9 +39,9 @@ use rustc_hash::FxHashSet;
 use tribunal_histories::fingerprint;
 
 use super::Progress;
-use super::found::{Cut, Found, found};
+use super::found::{Cut, Exploration, found};
 use super::identity::this_build;
-use super::options::{Engine, SearchDetails, SearchError, SearchOptions};
+use super::options::{Engine, SearchError, SearchOptions};
 use super::route::Route;
 use super::search::Search;
 use super::shard::ShardSummary;
@@ -122,7 +122,7 @@ pub(super) fn search(
     threads: usize,
     options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<(Found, SearchDetails), SearchError> {
+) -> Result<Exploration, SearchError> {
     let shared = Shared::new(search, options);
     let mut queue = shared.open()?;
     let resumed_from = Some(queue.store.saved() as usize).filter(|states| *states > 0);
@@ -145,7 +145,7 @@ pub(super) fn search(
     let sample = std::mem::take(&mut *locked(&shared.sample));
     let found = shared.into_found(cut);
 
-    let details = SearchDetails {
+    let found = Exploration {
         engine: if queue.store.saved() > 0 {
             Engine::LevelsOnDisk
         } else {
@@ -156,14 +156,14 @@ pub(super) fn search(
             sample,
             ..summary_of(fingerprint(&(&queue.identity[1..], shard.count)), &found)
         }),
-        ..search.details()
+        ..found
     };
     if let Some(storage) = &options.storage
         && !options.has_checkpoints()
     {
         queue.store.remove(&storage.folder);
     }
-    Ok((found, details))
+    Ok(found)
 }
 
 /// Does the work on another thread. If `watch` returns a reason first, sets the signal for that thread to stop.
@@ -201,7 +201,7 @@ fn joined<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
 }
 
 /// Makes a small search in memory, on the caller's thread.
-pub(super) fn search_here(search: &Search) -> Found {
+pub(super) fn search_here(search: &Search) -> Exploration {
     let options = SearchOptions::default();
     let shared = Shared::new(search, &options);
     let mut queue = shared.open().expect("there is no checkpoint");
@@ -210,7 +210,7 @@ pub(super) fn search_here(search: &Search) -> Found {
 }
 
 /// Summarises a search, without a sample.
-fn summary_of(search: u64, found: &Found) -> ShardSummary {
+fn summary_of(search: u64, found: &Exploration) -> ShardSummary {
     ShardSummary {
         search,
         states: found.progress.distinct as u64,
@@ -351,7 +351,7 @@ impl<'a> Shared<'a> {
         self.search.progress(distinct, generated, depth)
     }
 
-    fn into_found(self, cut: Option<Cut>) -> Found {
+    fn into_found(self, cut: Option<Cut>) -> Exploration {
         // A stopped search does not ask for recovery, but the end of this path still has to be judged.
         self.search.stopped.store(false, Relaxed);
         let progress = self.progress();

@@ -30,10 +30,7 @@ fn raft(bug: Option<&str>) -> SearchConfig {
     SearchConfig::of(setup, budget)
 }
 
-fn run(
-    config: SearchConfig,
-    options: &SearchOptions,
-) -> Result<(Found, SearchDetails), SearchError> {
+fn run(config: SearchConfig, options: &SearchOptions) -> Result<Exploration, SearchError> {
     explore_with(config, options, &mut |_| {
         thread::park_timeout(Duration::from_millis(1));
         None
@@ -41,10 +38,10 @@ fn run(
 }
 
 /// Returns stateright's breadth-first search.
-fn by_stateright(config: SearchConfig) -> Found {
+fn by_stateright(config: SearchConfig) -> Exploration {
     let options = SearchOptions::default();
     let searched = crate::by_stateright::search(config, &options, &mut |_| None);
-    searched.unwrap().0
+    searched.unwrap()
 }
 
 /// A folder that is removed after a test.
@@ -77,14 +74,14 @@ impl Drop for Folder {
 }
 
 /// Returns everything that a complete search reports, apart from its time.
-fn summary(found: &Found) -> String {
+fn summary(found: &Exploration) -> String {
     let Progress {
         distinct,
         generated,
         depth,
         ..
     } = found.progress;
-    let Found {
+    let Exploration {
         cut,
         steps,
         probes,
@@ -96,8 +93,8 @@ fn summary(found: &Found) -> String {
 }
 
 /// Returns stateright's search, which all others must agree with.
-fn expected() -> &'static Found {
-    static FOUND: OnceLock<Found> = OnceLock::new();
+fn expected() -> &'static Exploration {
+    static FOUND: OnceLock<Exploration> = OnceLock::new();
     FOUND.get_or_init(|| by_stateright(raft(None)))
 }
 
@@ -110,9 +107,9 @@ fn up_to(states: usize) -> SearchConfig {
 #[test]
 fn it_visits_the_states_that_stateright_visits() {
     assert!(expected().progress.distinct as u64 > 4 * CHUNK && expected().cut.is_none());
-    let (ours, details) = run(raft(None), &SearchOptions::default()).unwrap();
+    let ours = run(raft(None), &SearchOptions::default()).unwrap();
     assert_eq!(
-        (summary(&ours), details.engine),
+        (summary(&ours), ours.engine),
         (summary(expected()), Engine::Levels)
     );
 }
@@ -124,23 +121,23 @@ fn threads_share_a_disk_and_leave_no_files() {
         threads: 3,
         ..raft(None)
     };
-    let (found, details) = run(config, &folder.options(false)).unwrap();
+    let found = run(config, &folder.options(false)).unwrap();
     assert_eq!(found.progress.distinct, expected().progress.distinct);
-    assert_eq!(details.engine, Engine::LevelsOnDisk);
+    assert_eq!(found.engine, Engine::LevelsOnDisk);
     assert!(!folder.0.exists());
 }
 
 #[test]
 fn it_finds_the_counterexample_that_stateright_finds() {
     let folder = Folder::named("counterexample");
-    let ours = |options| run(raft(Some("RF1")), &options).unwrap().0;
+    let ours = |options| run(raft(Some("RF1")), &options).unwrap();
     let [theirs, in_memory, on_disk] = [
         by_stateright(raft(Some("RF1"))),
         ours(SearchOptions::default()),
         ours(folder.options(true)),
     ]
     .map(|found| {
-        let path = found.counterexample.unwrap();
+        let path = found.path.unwrap();
         (path.violated, path.steps, path.places)
     });
     assert_eq!([&in_memory, &on_disk], [&theirs, &theirs]);
@@ -151,14 +148,14 @@ fn a_resumed_search_ends_like_an_uninterrupted_one() {
     let folder = Folder::named("resumed");
     for part in 1..4 {
         let states = expected().progress.distinct * part / 5;
-        let (found, _) = run(up_to(states), &folder.options(true)).unwrap();
+        let found = run(up_to(states), &folder.options(true)).unwrap();
         assert_eq!(found.cut, Some(Cut::States));
     }
     // The second time, nothing is left to do.
     for _ in 0..2 {
-        let (found, details) = run(raft(None), &folder.options(true)).unwrap();
+        let found = run(raft(None), &folder.options(true)).unwrap();
         assert_eq!(summary(&found), summary(expected()));
-        assert!(details.resumed_from.is_some());
+        assert!(found.resumed_from.is_some());
     }
 }
 
@@ -176,7 +173,7 @@ fn a_full_disk_leaves_a_usable_checkpoint() {
     for path in &later {
         std::os::unix::fs::symlink("/dev/full", path).unwrap();
     }
-    let (found, _) = run(raft(None), &folder.options(true)).unwrap();
+    let found = run(raft(None), &folder.options(true)).unwrap();
     assert!(
         matches!(&found.cut, Some(Cut::Stopped(why)) if why.contains("No space")),
         "{:?}",
@@ -184,7 +181,7 @@ fn a_full_disk_leaves_a_usable_checkpoint() {
     );
 
     later.iter().for_each(|it| fs::remove_file(it).unwrap());
-    let (found, _) = run(raft(None), &folder.options(true)).unwrap();
+    let found = run(raft(None), &folder.options(true)).unwrap();
     assert_eq!(summary(&found), summary(expected()));
 }
 
@@ -240,8 +237,8 @@ fn a_search_that_died_before_its_first_checkpoint_starts_again() {
     run(up_to(20), &folder.options(true)).unwrap();
     fs::remove_file(folder.0.join("checkpoint")).unwrap();
 
-    let (found, details) = run(up_to(20), &folder.options(true)).unwrap();
-    assert_eq!((found.cut, details.resumed_from), (Some(Cut::States), None));
+    let found = run(up_to(20), &folder.options(true)).unwrap();
+    assert_eq!((found.cut, found.resumed_from), (Some(Cut::States), None));
 }
 
 #[test]
@@ -251,7 +248,7 @@ fn shards_visit_every_state_between_them() {
             shard: Some(Shard { index, count: 3 }),
             ..SearchOptions::default()
         };
-        run(raft(None), &options).unwrap().1.shard.unwrap()
+        run(raft(None), &options).unwrap().shard.unwrap()
     };
     let (mut all, whole) = (shard(0), expected().progress.distinct as u64);
     assert!(

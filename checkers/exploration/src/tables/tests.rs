@@ -16,8 +16,8 @@ use crate::config::search_of;
 use crate::search::Search;
 use crate::snapshot::CheckerState;
 use crate::{
-    Atomicity, Budget, Found, Goal, Reductions, SearchConfig, SearchDetails, SearchOptions,
-    Strategy, Timeouts, WRONG_HISTORY, explore_with,
+    Atomicity, Budget, Exploration, Goal, Reductions, SearchConfig, SearchOptions, Strategy,
+    Timeouts, WRONG_HISTORY, explore_with,
 };
 
 const PROTOCOLS: [(&str, [&str; 2]); 8] = [
@@ -87,7 +87,7 @@ fn drawn((name, operations): (&str, [&str; 2]), seed: u64) -> SearchConfig {
     }
 }
 
-fn run(config: &SearchConfig, options: &SearchOptions) -> (Found, SearchDetails) {
+fn run(config: &SearchConfig, options: &SearchOptions) -> Exploration {
     let wait = &mut |_: &_| {
         thread::park_timeout(Duration::from_millis(1));
         None
@@ -214,8 +214,8 @@ fn assert_same_as_cloning(mut config: SearchConfig, label: &str) -> bool {
     }
 
     config.limits.depth = Some(depth);
-    let (found, _) = run(&config, &SearchOptions::default());
-    match found.counterexample {
+    let found = run(&config, &SearchOptions::default());
+    match found.path {
         Some(path) => assert!(
             violated.contains(&&*path.violated) && path.actions == depth,
             "{label}"
@@ -397,12 +397,12 @@ fn counts_depend_neither_on_the_engine_nor_on_threads_or_memory() {
         let mut config = elections(3, 2);
         config.budget.grain = grain;
         let counts = |config: &SearchConfig| {
-            let (found, details) = run(config, &SearchOptions::default());
+            let found = run(config, &SearchOptions::default());
             (
                 found.progress.distinct,
                 found.progress.generated,
-                details.applied,
-                details.used,
+                found.applied,
+                found.used,
             )
         };
         let expected = counts(&config);
@@ -433,7 +433,7 @@ fn only_bounds_that_a_path_uses_are_reported() {
         ..config.budget
     };
 
-    let used = run(&config, &SearchOptions::default()).1.used;
+    let used = run(&config, &SearchOptions::default()).used;
     assert_eq!(
         (used.term, used.duplicates, used.late, used.crashes),
         (1, 1, 1, 0)
@@ -451,6 +451,6 @@ fn a_goal_gets_a_shortest_path() {
         ..SearchOptions::default()
     };
 
-    let path = run(&elections(3, 1), &options).0.counterexample.unwrap();
+    let path = run(&elections(3, 1), &options).path.unwrap();
     assert_eq!((&*path.violated, path.steps.len()), (Goal::REACHED, 3));
 }

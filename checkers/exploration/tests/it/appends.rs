@@ -1,12 +1,12 @@
 //! Clients that append: their reads are judged as lists, and a history that no model knows is not a pass.
 
-use tribunal_exploration::{Budget, Cut, Found, WRONG_HISTORY};
+use tribunal_exploration::{Budget, Cut, Exploration, WRONG_HISTORY};
 use tribunal_protocols::zab::Zab;
 
 use super::searched::{cluster, explored, only};
 
 /// Explores one server whose client may send an operation twice.
-fn asked(bug: Option<&str>, operations: [&str; 2]) -> Found {
+fn asked(bug: Option<&str>, operations: [&str; 2]) -> Exploration {
     let budget = Budget {
         operations: vec![operations.map(str::to_owned).to_vec()],
         timeouts: only("decide", 1),
@@ -21,8 +21,8 @@ fn asked(bug: Option<&str>, operations: [&str; 2]) -> Found {
 fn an_element_that_is_appended_twice_is_seen() {
     let operations = ["append x 1", "read x"];
     let right = asked(None, operations);
-    assert_eq!((right.cut, right.counterexample.is_none()), (None, true));
-    let wrong = asked(Some("ZB30"), operations).counterexample;
+    assert_eq!((right.cut, right.path.is_none()), (None, true));
+    let wrong = asked(Some("ZB30"), operations).path;
     assert_eq!(wrong.expect("it is found").violated, WRONG_HISTORY);
 }
 
@@ -37,7 +37,7 @@ fn a_local_read_passes_only_if_step_rules_judge_it() {
     let operations = ["write x 1", "local-read x"];
 
     let judged = asked(None, operations);
-    assert_eq!((judged.cut, judged.counterexample.is_none()), (None, true));
+    assert_eq!((judged.cut, judged.path.is_none()), (None, true));
 
     // A planted bug turns the rules off. This one has no effect on a register.
     let unjudged = asked(Some("ZB30"), operations);

@@ -1,7 +1,7 @@
 //! Searches that begin after some steps: these are taken once, cost no budget, and are part of the trace.
 
 use tribunal_exploration::{
-    Asked, Atomicity, Budget, Found, QuestionError, SearchConfig, Timeouts,
+    Asked, Atomicity, Budget, Exploration, QuestionError, SearchConfig, Timeouts,
 };
 use tribunal_protocols::cluster::Setup;
 use tribunal_protocols::zab::Zab;
@@ -18,7 +18,7 @@ fn setup() -> Setup {
     cluster::<Zab>(3, &[], Some("ZB24"))
 }
 
-fn beginning_with(steps: &[&str]) -> Result<Found, QuestionError> {
+fn beginning_with(steps: &[&str]) -> Result<Exploration, QuestionError> {
     let writes = ["write x 1".to_owned(), "write x 2".to_owned()];
     searched(SearchConfig::of(
         setup(),
@@ -36,12 +36,12 @@ fn beginning_with(steps: &[&str]) -> Result<Found, QuestionError> {
 #[test]
 fn what_needs_a_leader_is_found_without_a_budget_for_electing_it() {
     let found = beginning_with(&[]).expect("nothing is refused");
-    assert!(found.counterexample.is_none() && found.cut.is_none());
+    assert!(found.path.is_none() && found.cut.is_none());
     assert!(!found.probes.contains(&ELECTED), "{:?}", found.probes);
 
     let found = beginning_with(&ESTABLISHED).expect("the steps can be taken");
     assert!(found.probes.contains(&ELECTED), "{:?}", found.probes);
-    let way = found.counterexample.expect("the planted bug is found");
+    let way = found.path.expect("the planted bug is found");
     assert_eq!(way.violated, "ZI5");
     let names: Vec<_> = way.steps.iter().map(ToString::to_string).collect();
     let fired = names.iter().filter(|name| name.starts_with("fire"));

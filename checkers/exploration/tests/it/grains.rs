@@ -32,7 +32,7 @@ fn finds(config: &SearchConfig, grain: Atomicity, breaks: u8) -> bool {
         thread::park_timeout(Duration::from_millis(10));
         None
     });
-    searched.unwrap().0.counterexample.is_some()
+    searched.unwrap().path.is_some()
 }
 
 fn clients(operations: &[&str]) -> Vec<Vec<String>> {

@@ -2,8 +2,8 @@
 //! only by a search that asks.
 
 use tribunal_exploration::{
-    Atomicity, Budget, Found, NOT_LIVE, PATIENCES, QuestionError, Recovery, SearchConfig, Timeouts,
-    WRONG_HISTORY, recovery,
+    Atomicity, Budget, Exploration, NOT_LIVE, PATIENCES, QuestionError, Recovery, SearchConfig,
+    Timeouts, WRONG_HISTORY, recovery,
 };
 use tribunal_histories::NodeId;
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -18,7 +18,7 @@ fn raft(nodes: usize, bug: Option<&str>) -> Setup {
 }
 
 /// Explores two nodes, two terms and a write.
-fn explored(bug: Option<&str>, finally: Option<&str>) -> Result<Found, QuestionError> {
+fn explored(bug: Option<&str>, finally: Option<&str>) -> Result<Exploration, QuestionError> {
     let budget = Budget {
         operations: vec![vec!["write x 1".to_owned()]],
         term: Some(2),
@@ -33,16 +33,16 @@ fn explored(bug: Option<&str>, finally: Option<&str>) -> Result<Found, QuestionE
 #[test]
 fn a_leader_that_never_commits_again_is_found_by_asking_for_an_answer() {
     let found = explored(Some("RF22"), Some("read x")).expect("it is a question");
-    let way = found.counterexample.expect("it is stuck");
+    let way = found.path.expect("it is stuck");
     assert_eq!(way.violated, NOT_LIVE);
     let silent = explored(Some("RF22"), None).expect("it is a question");
-    assert!(silent.counterexample.is_none() && silent.healed == 0);
+    assert!(silent.path.is_none() && silent.healed == 0);
 }
 
 #[test]
 fn a_correct_cluster_answers_from_every_state() {
     let found = explored(None, Some("read x")).expect("it is a question");
-    assert!(found.counterexample.is_none() && found.cut.is_none());
+    assert!(found.path.is_none() && found.cut.is_none());
     assert!(found.healed > 10, "{}", found.healed);
     assert!(found.healed <= found.progress.distinct);
 }
@@ -83,7 +83,7 @@ fn faults_end_before_anybody_asks() {
 }
 
 /// Explores two nodes of gossip that are each asked to write the same register.
-fn gossip(bug: Option<&str>) -> Found {
+fn gossip(bug: Option<&str>) -> Exploration {
     let budget = Budget {
         operations: vec![vec!["write x 1".to_owned()], vec!["write x 2".to_owned()]],
         timeouts: Timeouts::of(2),
@@ -96,8 +96,8 @@ fn gossip(bug: Option<&str>) -> Found {
 
 #[test]
 fn nodes_that_never_agree_are_found_by_asking_them_all() {
-    let way = gossip(Some("GD1")).counterexample;
+    let way = gossip(Some("GD1")).path;
     assert_eq!(way.expect("they differ for ever").violated, WRONG_HISTORY);
     let correct = gossip(None);
-    assert!(correct.counterexample.is_none() && correct.cut.is_none());
+    assert!(correct.path.is_none() && correct.cut.is_none());
 }

@@ -34,7 +34,7 @@ fn searched<N: Explored>(
     let found = searched::searched(question).expect("the operations are the protocol's");
     (
         found.cut.is_none(),
-        found.counterexample.is_some(),
+        found.path.is_some(),
         found.progress.distinct,
     )
 }

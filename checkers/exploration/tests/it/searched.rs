@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use tribunal_exploration::{Budget, Found, QuestionError, SearchConfig, Timeouts, explore};
+use tribunal_exploration::{Budget, Exploration, QuestionError, SearchConfig, Timeouts, explore};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::contract::{Configuration, with_fields};
 use tribunal_protocols::explored::Explored;
@@ -30,7 +30,7 @@ pub(crate) fn only(timer: &str, count: u8) -> Timeouts {
 }
 
 /// Searches without a watcher.
-pub(crate) fn searched(question: SearchConfig) -> Result<Found, QuestionError> {
+pub(crate) fn searched(question: SearchConfig) -> Result<Exploration, QuestionError> {
     explore(question, &mut |_| {
         thread::yield_now();
         None
@@ -38,6 +38,6 @@ pub(crate) fn searched(question: SearchConfig) -> Result<Found, QuestionError> {
 }
 
 /// Searches within a budget that is known to be possible.
-pub(crate) fn explored(setup: Setup, budget: Budget) -> Found {
+pub(crate) fn explored(setup: Setup, budget: Budget) -> Exploration {
     searched(SearchConfig::of(setup, budget)).expect("it is a question")
 }

@@ -1,11 +1,11 @@
 //! Random walks: a seed names them, and they find deep violations.
 
-use tribunal_exploration::{Budget, Cut, Found, Limits, SearchConfig, Strategy, Timeouts};
+use tribunal_exploration::{Budget, Cut, Exploration, Limits, SearchConfig, Strategy, Timeouts};
 use tribunal_protocols::raft::Raft;
 
 use super::searched::{cluster, searched};
 
-fn walked(bug: Option<&str>, seed: u64) -> Found {
+fn walked(bug: Option<&str>, seed: u64) -> Exploration {
     let fields = [("pre_vote", "false"), ("entries_per_message", "1")];
     let budget = Budget {
         operations: vec![vec!["write x 1".to_owned(), "write x 2".to_owned()]],
@@ -39,7 +39,7 @@ fn a_seed_names_the_walks() {
 
 #[test]
 fn a_walk_comes_to_a_refusal_that_is_old() {
-    let ways = (0..5).filter_map(|seed| walked(Some("RF32"), seed).counterexample);
+    let ways = (0..5).filter_map(|seed| walked(Some("RF32"), seed).path);
     let violated: Vec<_> = ways.map(|way| way.violated).collect();
     assert!(violated.contains(&"RI12".to_owned()), "{violated:?}");
 }

@@ -85,7 +85,7 @@ impl SearchSummary<'_> {
         let flag = self.flag(if has_alias { terms } else { "terms" }, allowed);
 
         let text = |count| format!("{terms} up to {count}");
-        Some(self.count(allowed, self.details.used.term, text, flag))
+        Some(self.count(allowed, self.explored.used.term, text, flag))
     }
 
     /// Returns the row of a bound that is a count.
@@ -148,7 +148,7 @@ impl SearchSummary<'_> {
     }
 
     fn timeout(&self, index: usize, allowed: Option<u8>, noun: &str) -> Bound {
-        let used = self.details.used.timeouts.get(index);
+        let used = self.explored.used.timeouts.get(index);
         let used = used.copied().map_or(0, u64::from);
         let plural = format!("{noun}s");
         if let Some(allowed) = allowed {
@@ -169,7 +169,7 @@ impl SearchSummary<'_> {
 
     /// Returns the reason for a doubt if no node ever set a timer of this kind.
     fn unknown_timer(&self, kind: &str) -> Option<String> {
-        let timers = &self.details.used.timers;
+        let timers = &self.explored.used.timers;
         let is_wait = kind == Programs::WAIT && matches!(self.subject, Subject::Program);
         if is_wait || timers.contains(kind) {
             return None;
@@ -216,7 +216,7 @@ impl SearchSummary<'_> {
     }
 
     fn faults(&self) -> Vec<Bound> {
-        let (budget, used) = (self.budget, &self.details.used);
+        let (budget, used) = (self.budget, &self.explored.used);
         let nonzero = |count: u8| (count > 0).then_some(count);
         #[rustfmt::skip]
         let faults = [

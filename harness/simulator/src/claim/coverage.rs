@@ -66,7 +66,7 @@ impl Aspect {
 impl SearchSummary<'_> {
     /// Returns a row for each aspect.
     pub fn coverage(&self) -> Vec<Coverage> {
-        let used = &self.details.used;
+        let used = &self.explored.used;
         let five_nodes = match self.nodes {
             FIVE.. => self.occurred(Aspect::FiveNodes, counted(self.nodes as u64, "node")),
             _ => needs(Aspect::FiveNodes, &self.flag("nodes", FIVE)),
@@ -99,7 +99,11 @@ impl SearchSummary<'_> {
 
     /// Returns whether nodes may have exchanged messages. Deliveries within an exchange are not counted.
     pub(super) fn has_messages(&self) -> bool {
-        let has_delivery = self.steps.iter().any(|(kind, _)| *kind == "deliver");
+        let has_delivery = self
+            .explored
+            .steps
+            .iter()
+            .any(|(kind, _)| *kind == "deliver");
         self.nodes > 1 && (has_delivery || self.budget.grain != Atomicity::Packets)
     }
 
@@ -119,7 +123,7 @@ impl SearchSummary<'_> {
             ];
         }
 
-        let loss = match self.details.used.drops {
+        let loss = match self.explored.used.drops {
             0 => Aspect::Loss.sampled("only the last packets of a link"),
             count => self.occurred(Aspect::Loss, format!("up to {count} per path")),
         };
@@ -141,7 +145,7 @@ impl SearchSummary<'_> {
     }
 
     fn probed(&self, aspect: Aspect, probes: &[&str]) -> Coverage {
-        if let Some(probe) = probes.iter().find(|it| self.probes.contains(it)) {
+        if let Some(probe) = probes.iter().find(|it| self.explored.probes.contains(it)) {
             return self.occurred(aspect, *probe);
         }
 

@@ -65,7 +65,7 @@ impl Overview {
     pub fn add(&mut self, search: &SearchSummary<'_>) {
         let (properties, unchecked) = search.properties();
         let is_checked = |id: &str| {
-            let mut rules = search.details.events.iter().flat_map(|it| it.rules());
+            let mut rules = search.explored.events.iter().flat_map(|it| it.rules());
             let of_events = rules.find(|(rule, _)| rule.property.id == id);
             let info = search
                 .property(id)
@@ -80,9 +80,9 @@ impl Overview {
             unchecked,
             ..Claim::default()
         });
-        self.reached.add(search.details.reached);
+        self.reached.add(search.explored.reached);
         self.largest = self.largest.max(search.states);
-        if self.words.is_none() || search.details.events.is_some() {
+        if self.words.is_none() || search.explored.events.is_some() {
             self.words = Some(search.words());
         }
     }

@@ -26,13 +26,13 @@ const TERMS_NEEDED: [(&str, u32); 7] = [
 impl SearchSummary<'_> {
     /// Returns the properties that could have failed, and the others.
     pub(super) fn properties(&self) -> (Vec<Property>, Vec<Unchecked>) {
-        let details = self.details;
+        let explored = self.explored;
         // An actor need not define an invariant.
-        let of_cluster = details.applied.iter();
+        let of_cluster = explored.applied.iter();
         let of_cluster = of_cluster.filter(|(_, count)| *count > 0 || !self.is_actor());
         let of_cluster =
             of_cluster.filter_map(|(id, count)| Some((self.property(id)?, *count, None)));
-        let of_events = details.events.iter().flat_map(|events| {
+        let of_events = explored.events.iter().flat_map(|events| {
             let rules = events.rules();
             rules.map(|(rule, count)| (rule.property, count, events.missing_events(rule).pop()))
         });
@@ -57,13 +57,13 @@ impl SearchSummary<'_> {
             }
         }
 
-        if let Some(name) = details.history_model.as_deref().map(violated_by) {
+        if let Some(name) = explored.history_model.as_deref().map(violated_by) {
             let meaning = if name == LINEARIZABILITY {
                 "each operation takes effect at one moment between its call and its return"
             } else {
                 "the clients' history satisfies this model"
             };
-            add(name, meaning, details.histories as u64);
+            add(name, meaning, explored.histories as u64);
         }
         if let Some(operation) = &self.budget.finally {
             let (name, outcome) = match self.subject {
@@ -71,7 +71,11 @@ impl SearchSummary<'_> {
                 _ => (LIVENESS, format!("`{operation}` completes")),
             };
             let meaning = format!("{outcome} once the faults end");
-            add(name, &meaning, self.healed.max(details.fair_states) as u64);
+            add(
+                name,
+                &meaning,
+                self.explored.healed.max(explored.fair_states) as u64,
+            );
         }
         (rows, unchecked)
     }
@@ -83,7 +87,7 @@ impl SearchSummary<'_> {
 
         let needs_rival =
             NEED_RIVALS.contains(&info.id) || TERMS_NEEDED.iter().any(|it| it.0 == info.id);
-        let leaders = self.details.reached.leaders;
+        let leaders = self.explored.reached.leaders;
         if needs_rival && leaders < 2 && self.budget.actors == Some(1) {
             return Some(format!(
                 "need two candidates; try {}",
@@ -92,7 +96,7 @@ impl SearchSummary<'_> {
         }
 
         let needed = TERMS_NEEDED.iter().find(|(id, _)| *id == info.id);
-        match needed.filter(|(_, terms)| self.details.reached.terms_with_leader < *terms) {
+        match needed.filter(|(_, terms)| self.explored.reached.terms_with_leader < *terms) {
             Some((_, terms)) => {
                 let bounds = match self.subject {
                     Subject::Protocol(_) => "the recommended searches reach that".to_owned(),

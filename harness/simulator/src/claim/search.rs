@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::run::events::words::FamilyWords;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::{Budget, Cut, SearchDetails};
+use tribunal_exploration::{Budget, Cut, Exploration};
 use tribunal_report::Fact;
 
-use crate::explore::{Exploration, ExploreRequest};
+use crate::explore::ExploreRequest;
 
 /// The number of properties that are named as causes of a search's size.
 const LARGEST_PROPERTIES: usize = 5;
@@ -37,24 +37,13 @@ pub struct SearchSummary<'a> {
     pub is_complete: bool,
     /// The number of distinct states that were visited.
     pub states: usize,
-    /// The number of actions of each kind.
-    pub steps: &'a [(&'static str, u64)],
-    /// The probes that were hit.
-    pub probes: &'a [&'static str],
-    /// The number of states from which the final operation was tried.
-    pub healed: usize,
-    /// The counts of properties, tables and used bounds.
-    pub details: &'a SearchDetails,
+    /// The result.
+    pub explored: &'a Exploration,
 }
 
 impl<'a> SearchSummary<'a> {
     /// Summarises a search.
-    pub fn of(
-        subject: Subject,
-        request: &'a ExploreRequest,
-        explored: &'a Exploration,
-        details: &'a SearchDetails,
-    ) -> Self {
+    pub fn of(subject: Subject, request: &'a ExploreRequest, explored: &'a Exploration) -> Self {
         let has_ended = matches!(
             explored.cut,
             None | Some(Cut::Unjudged | Cut::Unanswered(_))
@@ -65,16 +54,13 @@ impl<'a> SearchSummary<'a> {
             budget: &request.budget,
             is_complete: has_ended && explored.counterexample.is_none(),
             states: explored.progress.distinct,
-            steps: &explored.steps,
-            probes: &explored.probes,
-            healed: explored.healed,
-            details,
+            explored,
         }
     }
 
     /// Lists the number of values of each part of a state. The largest parts make a search large.
     pub fn sizes(&self) -> Vec<Fact> {
-        let sizes = &self.details.sizes;
+        let sizes = &self.explored.sizes;
         let nodes = sizes.nodes.iter().take(self.nodes).enumerate();
         let nodes = Vec::from_iter(nodes.map(|(index, count)| (self.node_name(index), *count)));
 
@@ -113,7 +99,7 @@ impl<'a> SearchSummary<'a> {
 
     /// Returns the vocabulary of the protocol, or of the one whose events the nodes report.
     pub fn words(&self) -> &'static FamilyWords {
-        match (self.subject, &self.details.events) {
+        match (self.subject, &self.explored.events) {
             (Subject::Protocol(name), _) => FamilyWords::of(name),
             (_, Some(events)) => FamilyWords::of(&events.protocol.to_string()),
             (_, None) => FamilyWords::of("raft"),

@@ -43,8 +43,8 @@ impl Witness {
         options.fairness = None;
         options.goal = Some(goal);
 
-        let (explored, details) = explore_protocol_with(protocol, &request, &options, watch)?;
-        let Some(trace) = details.witness else {
+        let explored = explore_protocol_with(protocol, &request, &options, watch)?;
+        let Some(trace) = explored.witness else {
             let why = match (explored.violated, explored.cut) {
                 (Some(violated), _) => format!("a breadth-first search violates {violated} first"),
                 (_, None | Some(Cut::Unjudged | Cut::Unanswered(_))) => {

@@ -20,7 +20,7 @@ use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep::{self, Run};
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
+use tribunal_exploration::{Cut, DeepState, Exploration, Neighbourhood, Surroundings};
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::Step;
 use tribunal_protocols::any::Implementation;
@@ -29,7 +29,7 @@ use tribunal_protocols::contract::Recorded;
 use tribunal_protocols::state_machine::Command;
 use tribunal_report::Fact;
 
-use super::{Exploration, ExploreRequest, checking_only, conclude, properties_of};
+use super::{ExploreRequest, checking_only, conclude, properties_of};
 use crate::plan::Plan;
 use crate::run;
 use crate::runner::{final_read, runner};
@@ -466,7 +466,7 @@ impl DeepSearch {
         Ok(None)
     }
 
-    fn count(&mut self, found: &Found) {
+    fn count(&mut self, found: &Exploration) {
         self.coverage.states += found.progress.distinct;
         let radius = found.progress.depth.saturating_sub(1);
         // A search in which nodes never came to rest, or whose history cannot be checked, proves nothing.

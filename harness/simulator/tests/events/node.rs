@@ -5,7 +5,7 @@ use tribunal_checkers::Limits;
 use tribunal_checkers::properties::{Monitor, common};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::subject::Subject;
-use tribunal_exploration::{Budget, Found, SearchConfig, explore};
+use tribunal_exploration::{Budget, Exploration, SearchConfig, explore};
 use tribunal_histories::{MessageView, View};
 use tribunal_protocols::actor::{Answer, Size};
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -117,7 +117,7 @@ impl<const ORDER: usize> Explored for Voter<ORDER> {
     const NAMES_MATTER: Names = Names::Nobodys;
 }
 
-fn search<const ORDER: usize>(sync: SyncMode, uses_symmetry: bool) -> Found {
+fn search<const ORDER: usize>(sync: SyncMode, uses_symmetry: bool) -> Exploration {
     let budget = Budget {
         crashes: 1,
         crash_within_steps: true,
@@ -135,14 +135,11 @@ fn only_a_vote_that_is_sent_before_its_write_is_wrong() {
     for sync in [SyncMode::Immediate, SyncMode::Explicit] {
         for search in [search::<0>, search::<1>, search::<2>] {
             let found = search(sync, true);
-            assert!(
-                found.counterexample.is_none() && found.cut.is_none(),
-                "{found:?}"
-            );
+            assert!(found.path.is_none() && found.cut.is_none(), "{found:?}");
             assert_eq!(found.tested, ["RI1", "RI2", "EV2"]);
         }
 
-        let violated = |found: Found| found.counterexample.unwrap().violated;
+        let violated = |found: Exploration| found.path.unwrap().violated;
         assert_eq!(violated(search::<3>(sync, true)), "EV2");
         assert_eq!(violated(search::<4>(sync, true)), "RI2");
     }

@@ -308,7 +308,7 @@ fn search(
     };
 
     let protocol = runner(protocol).stepped().map_err(exploration_error)?;
-    let (explored, _) =
+    let explored =
         explore_protocol_with(protocol, request, options, &mut watch).map_err(exploration_error)?;
     let progress = explored.progress;
     let budget = counted(progress.distinct as u64, "state");

@@ -27,9 +27,9 @@ use tribunal_histories::fingerprint;
 use super::store::Identity;
 use super::{locked, summary_of, watched};
 use crate::Progress;
-use crate::found::{Cut, Found, found};
+use crate::found::{Cut, Exploration, found};
 use crate::identity::this_build;
-use crate::options::{Engine, SearchDetails, SearchError, SearchOptions, WorkerShare, Workers};
+use crate::options::{Engine, SearchError, SearchOptions, WorkerShare, Workers};
 use crate::search::Search;
 use crate::shard::ShardSummary;
 use checkpoint::Checkpoints;
@@ -45,7 +45,7 @@ pub(crate) fn search(
     workers: &Workers,
     options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<(Found, SearchDetails), SearchError> {
+) -> Result<Exploration, SearchError> {
     let mut identity = vec![("number of workers", workers.addresses.len().to_string())];
     identity.extend(search.identity(this_build()?));
     let mut worker = Worker::default();
@@ -78,8 +78,8 @@ pub(crate) fn search(
     search.stopped.store(false, Relaxed);
 
     let name = |peer: usize| format!("worker {peer} ({})", workers.addresses[peer]);
-    let unfinished = |cut| (found(search, progress(), Some(cut), None), search.details());
-    let (found, mut details) = match ended {
+    let unfinished = |cut| found(search, progress(), Some(cut), None);
+    let mut found = match ended {
         Ok(Ok(tallies)) => conclude(task, &tallies, &identity),
         Ok(Err(Abort::Stopped)) => {
             unfinished(stop.unwrap_or(Cut::Stopped("a state could not be judged".to_owned())))
@@ -98,9 +98,9 @@ pub(crate) fn search(
         Err(MeshError::Refused(why)) => return Err(SearchError::Workers(why)),
     };
 
-    details.engine = Engine::Workers;
-    details.resumed_from = worker.resumed_from;
-    Ok((found, details))
+    found.engine = Engine::Workers;
+    found.resumed_from = worker.resumed_from;
+    Ok(found)
 }
 
 fn open_checkpoints(
@@ -126,7 +126,7 @@ fn open_checkpoints(
 }
 
 /// Returns the result of a search whose last level all workers have finished.
-fn conclude(task: Task<'_>, tallies: &[Tally], identity: &Identity) -> (Found, SearchDetails) {
+fn conclude(task: Task<'_>, tallies: &[Tally], identity: &Identity) -> Exploration {
     let search = task.search;
     let progress = *locked(task.progress);
     tally::apply(tallies, search);
@@ -149,14 +149,13 @@ fn conclude(task: Task<'_>, tallies: &[Tally], identity: &Identity) -> (Found, S
         generated: it.generated,
         sent_bytes: it.sent_bytes,
     });
-    let details = SearchDetails {
+    Exploration {
         workers: shares.collect(),
         shard: Some(ShardSummary {
             states: tallies[task.workers.index].owned,
             is_disjoint: true,
             ..summary_of(fingerprint(identity), &found)
         }),
-        ..search.details()
-    };
-    (found, details)
+        ..found
+    }
 }

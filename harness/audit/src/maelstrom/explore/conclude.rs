@@ -24,14 +24,14 @@ impl Explorer {
         searched: &mut Searched,
         watch: &mut Watch<'_>,
     ) -> anyhow::Result<Option<Excuse>> {
-        let found = &mut searched.found;
-        if let Some(path) = found.counterexample.take() {
+        let found = &mut searched.explored;
+        if let Some(path) = found.path.take() {
             if let Some(trace) = confirm::confirm(self.setup.clone(), &path.steps, table) {
                 let (trace, excuse) = self.examine(trace, &path)?;
                 searched.has_excused |= excuse.is_some();
                 match excuse {
                     Some(excuse) => _ = self.doubtful.get_or_insert((trace, excuse)),
-                    None => searched.counterexample = Some(trace),
+                    None => found.counterexample = Some(trace),
                 }
                 return Ok(excuse);
             }

@@ -35,8 +35,8 @@ use std::sync::atomic::Ordering;
 
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_exploration::{
-    Atomicity, Budget, Found, Programs, Progress, SearchConfig, SearchDetails, SearchOptions,
-    Strategy, Timeouts, explore_with,
+    Atomicity, Budget, Exploration, Programs, Progress, SearchConfig, SearchOptions, Strategy,
+    Timeouts, explore_with,
 };
 use tribunal_histories::{NodeId, Trace};
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -90,10 +90,8 @@ pub struct Explorer {
 
 /// A search that has ended.
 pub struct Searched {
-    pub found: Found,
-    pub details: SearchDetails,
-    /// A violation that new processes have shown again.
-    pub counterexample: Option<Trace>,
+    /// Its counterexample is a violation that new processes have shown again.
+    pub explored: Exploration,
     /// True if it has passed over a [doubtful](Explorer::doubtful) counterexample.
     pub has_excused: bool,
     pub notes: Notes,
@@ -261,7 +259,7 @@ impl Explorer {
                 &SearchOptions::default(),
                 watch,
             );
-            searched.map(|it| it.details.reached).unwrap_or_default()
+            searched.map(|it| it.explored.reached).unwrap_or_default()
         };
         self.opening = Opening::find(&executions, &write, &mut run);
         self.opening
@@ -355,7 +353,7 @@ impl Explorer {
             let table = Arc::clone(&self.table);
             match self.conclude(&table, &mut searched, watch)? {
                 Some(Excuse::ClockDrift) if options.excused.len() < EXCUSED_MAX => {
-                    options.excused.extend(searched.details.violating_state)
+                    options.excused.extend(searched.explored.violating_state)
                 }
                 None if table.next_rules().is_some() => {}
                 _ => return Ok(searched),
@@ -386,9 +384,9 @@ impl Explorer {
             let table = Arc::clone(&self.table);
             table.set_grain(request.budget.grain);
             let searched = self.visit_states(&table, request, options, watch);
-            if let Ok(Searched { found, .. }) = &searched
-                && found.cut.is_none()
-                && found.counterexample.is_none()
+            if let Ok(Searched { explored, .. }) = &searched
+                && explored.cut.is_none()
+                && explored.path.is_none()
                 && table.next_rules().is_none()
             {
                 named_timers(&request.budget.timeouts).for_each(|name| table.look_for_timer(name));
@@ -423,17 +421,15 @@ impl Explorer {
         }
 
         // The operations were checked before, and the search has other names for the nodes.
-        let (found, mut details) = result.map_err(|_| match self.halt().map(|halt| halt.cause) {
+        let mut explored = result.map_err(|_| match self.halt().map(|halt| halt.cause) {
             Some(Cause::Failure(why)) => Failure::unavailable(why),
             _ => Failure::usage("cannot take the steps of --begin: a node has no timer to fire, or the messages never end"),
         })?;
         // Convergence is checked by reads from every state.
-        details.reached.read_after_write |= details.reached.write && found.healed > 0;
+        explored.reached.read_after_write |= explored.reached.write && explored.healed > 0;
 
         Ok(Searched {
-            found,
-            details,
-            counterexample: None,
+            explored,
             has_excused: !options.excused.is_empty(),
             notes: Notes {
                 is_sample: false,

@@ -43,7 +43,7 @@ impl Explorer {
         let searched = self.visit_until_settled(request, &mut options, watch);
         self.conditions.set_goal(None);
 
-        let path = searched?.found.counterexample;
+        let path = searched?.explored.path;
         let path = path.filter(|it| it.violated == Goal::REACHED);
         Ok(path.and_then(|it| record(&self.setup, &it.steps)))
     }

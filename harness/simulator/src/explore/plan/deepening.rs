@@ -162,7 +162,7 @@ impl<'a, T: Target> Deepening<'a, T> {
 
     /// Keeps the result of a search. Returns its series if that goes on.
     fn record(&mut self, series: Series, attempt: Attempt<T::Notes>, stop: Stop) -> Option<Series> {
-        let (timers, reached) = (self.target.timers(&attempt), attempt.details.reached);
+        let (timers, reached) = (self.target.timers(&attempt), attempt.explored.reached);
         let is_read = unread_write(attempt.budget(), reached).is_none();
         if attempt.is_complete() && is_read {
             let has_succeeded = series.kind != Kind::Failover || reached.leaders > 1;

@@ -1,10 +1,10 @@
 //! The searches that a user's code has had.
 
 use tribunal_engine::conclude::Doubt;
-use tribunal_exploration::{Atomicity, Budget, Cut, Programs, Reached, SearchDetails};
+use tribunal_exploration::{Atomicity, Budget, Cut, Exploration, Programs, Reached};
 
 use crate::claim::{Overview, SearchSummary, Subject};
-use crate::explore::{Exploration, ExploreRequest};
+use crate::explore::ExploreRequest;
 
 /// A search that has ended. `Notes` has what only its kind of subject knows.
 pub struct Attempt<Notes> {
@@ -14,8 +14,6 @@ pub struct Attempt<Notes> {
     pub request: ExploreRequest,
     /// Its result.
     pub explored: Exploration,
-    /// Its counts.
-    pub details: SearchDetails,
     /// True if it has passed over a counterexample that proves no bug.
     pub has_excused: bool,
     /// See above.
@@ -53,8 +51,7 @@ impl<Notes> Attempt<Notes> {
 
     /// Returns the facts for a report.
     pub fn summary(&self) -> SearchSummary<'_> {
-        let mut summary =
-            SearchSummary::of(self.subject, &self.request, &self.explored, &self.details);
+        let mut summary = SearchSummary::of(self.subject, &self.request, &self.explored);
         summary.is_complete &= !self.has_excused;
         summary
     }
@@ -113,7 +110,7 @@ impl<Notes> Results<Notes> {
     pub fn reached(&self) -> Reached {
         let mut reached = Reached::default();
         for attempt in &self.searches {
-            reached.add(attempt.details.reached);
+            reached.add(attempt.explored.reached);
         }
         reached
     }

@@ -7,8 +7,8 @@ use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::run::events::Story;
 use tribunal_engine::util::quantity::counted;
-use tribunal_exploration::Cut;
 use tribunal_exploration::Progress;
+use tribunal_exploration::{Cut, Exploration};
 use tribunal_histories::{Logs, Trace};
 use tribunal_protocols::Cluster;
 use tribunal_protocols::actor::HAS_NO_TIME;
@@ -24,7 +24,7 @@ use crate::claim::reached::{no_failover, no_read_after_write, unread_write};
 use crate::claim::{Overview, Witness, of_guided_runs};
 use crate::explore::deep::{DeepCoverage, DeepEnd};
 use crate::explore::plan::{Attempt, OpenBounds, Results};
-use crate::explore::{Exploration, doubt_of, doubts, why_cut};
+use crate::explore::{doubt_of, doubts, why_cut};
 use crate::replay::{ObservedCluster, ReplayError, setup_of};
 use crate::steps::{changes, story_of};
 use crate::testing::{Failure, Reason, files};
@@ -148,7 +148,7 @@ impl Test {
         self.require_no_violation(&main.explored, &[ran.clone(), covered.clone(), bounds])?;
 
         // The claim has the counts of the checks.
-        let of_events = main.details.events.iter().flat_map(events::facts);
+        let of_events = main.explored.events.iter().flat_map(events::facts);
         let mut statistics = vec![covered];
         statistics.extend(of_events.filter(|fact| fact.label != "checked"));
         statistics.extend(main.summary().sizes());
@@ -279,11 +279,11 @@ fn all_doubts(open: &OpenBounds, results: &Results<()>) -> Vec<Doubt> {
 
 fn doubts_of(attempt: &Attempt<()>) -> Vec<Doubt> {
     let cut = attempt.explored.cut.as_ref();
-    let mut doubts = doubts(cut, &attempt.details, why_incomplete);
+    let mut doubts = doubts(&attempt.explored, why_incomplete);
     if cut.is_none() {
-        doubts.extend(unread_write(attempt.budget(), attempt.details.reached));
+        doubts.extend(unread_write(attempt.budget(), attempt.explored.reached));
     }
-    if attempt.budget().term.is_some() && attempt.details.events.is_none() {
+    if attempt.budget().term.is_some() && attempt.explored.events.is_none() {
         let why = "`terms` needs protocol events; emit them, or use `timeouts`";
         doubts.push(Doubt::Incomplete(why.to_owned()));
     }

@@ -178,7 +178,7 @@ impl Searcher {
         };
         let options = SearchOptions::default();
 
-        let (explored, _) =
+        let explored =
             explore_protocol_with(self.protocol, &request, &options, &mut |_| self.watch())?;
         Ok(Opening {
             stores: explored.steps.iter().any(|(kind, _)| *kind == "sync"),
@@ -246,11 +246,10 @@ impl Target for Searcher {
         }
 
         let mut limit = None;
-        let (mut explored, details) =
-            explore_protocol_with(self.protocol, &request, options, &mut |_| {
-                limit = self.watch();
-                limit.clone()
-            })?;
+        let mut explored = explore_protocol_with(self.protocol, &request, options, &mut |_| {
+            limit = self.watch();
+            limit.clone()
+        })?;
 
         // In a test, each operation must succeed in some state. A refusal is not enough.
         let has_ended = matches!(
@@ -271,7 +270,6 @@ impl Target for Searcher {
             subject: Subject::Actor(self.protocol.name()),
             request,
             explored,
-            details,
             has_excused: false,
             notes: (),
         };
@@ -279,7 +277,7 @@ impl Target for Searcher {
     }
 
     fn timers(&self, latest: &Attempt<()>) -> Timers {
-        if latest.details.used.timers.is_empty() {
+        if latest.explored.used.timers.is_empty() {
             Timers::None
         } else {
             Timers::Visible

@@ -60,7 +60,7 @@ impl ServiceCheck<'_> {
         let mut options = SearchOptions::default();
         options.compares_values = true;
 
-        let (explored, _) =
+        let explored =
             explore_protocol_with(self.protocol, &request, &options, &mut |_| None).ok()?;
         match explored.cut {
             _ if explored.counterexample.is_some() => None,
@@ -123,7 +123,7 @@ impl ServiceCheck<'_> {
             nodes.flat_map(|node| [format!("crash {node}"), format!("restart {node}")]),
         );
         let timeouts = search
-            .details
+            .explored
             .used
             .timers
             .iter()

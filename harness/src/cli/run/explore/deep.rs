@@ -2,8 +2,8 @@
 
 use serde_json::json;
 use tribunal_engine::util::quantity::counted;
+use tribunal_exploration::Exploration;
 use tribunal_protocols::registry::Protocol;
-use tribunal_simulator::explore::Exploration;
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd, DeepSearch};
 use tribunal_simulator::runner::runner;
 

@@ -41,7 +41,7 @@ pub(super) fn describe(searched: &FinishedSearch, elsewhere: &[&str], report: &m
     }
     report.facts.extend(workers(searched));
     if let Some(folder) = checkpoint_folder(searched) {
-        let start = match searched.details.resumed_from {
+        let start = match searched.explored.resumed_from {
             Some(states) => format!("resumed at {}", counted(states as u64, "state")),
             None => "started from the initial state".to_owned(),
         };
@@ -67,7 +67,7 @@ pub(super) fn checkpoint_folder(searched: &FinishedSearch) -> Option<&Path> {
 
 /// Says how evenly the workers have shared a search.
 fn workers(searched: &FinishedSearch) -> Option<Fact> {
-    let shares = &searched.details.workers;
+    let shares = &searched.explored.workers;
     let busiest = shares.iter().map(|it| it.generated).max()?;
     let percent = 100.0 * busiest as f64 / searched.explored.progress.generated.max(1) as f64;
     Some(Fact::new(
@@ -98,7 +98,7 @@ fn fairness(searched: &FinishedSearch) -> Vec<Fact> {
     );
     let mut facts = vec![Fact::new("assumed", assumed)];
     if searched.explored.counterexample.is_none() {
-        let states = counted(searched.details.fair_states as u64, "further state");
+        let states = counted(searched.explored.fair_states as u64, "further state");
         facts.push(Fact::new(
             "fair cycles",
             format!("none in {states} before `{operation}` completes"),
@@ -109,7 +109,7 @@ fn fairness(searched: &FinishedSearch) -> Vec<Fact> {
 
 fn statistics(searched: &FinishedSearch) -> Vec<Fact> {
     let explored = &searched.explored;
-    let engine = match searched.details.engine {
+    let engine = match searched.explored.engine {
         Engine::Stateright => "stateright",
         Engine::LevelsOnDisk => "Tribunal's own search, on disk",
         Engine::Workers => "Tribunal's own search, on timely dataflow",
@@ -158,7 +158,7 @@ fn checked(searched: &FinishedSearch, elsewhere: &[&str]) -> Vec<Checked> {
         }
     }
 
-    let history = searched.details.history_model.as_deref().map(violated_by);
+    let history = searched.explored.history_model.as_deref().map(violated_by);
     let liveness = searched.request.budget.finally.as_ref().map(|_| LIVENESS);
     checked.extend(history.into_iter().chain(liveness).map(|name| Checked {
         id: name.to_owned(),

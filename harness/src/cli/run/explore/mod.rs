@@ -183,7 +183,7 @@ fn one_search(
     }
     if let Some(mut failed) = broken.take_if(|it| it.violated().is_some()) {
         // A campaign repeats a shard that leaves no summary.
-        failed.details.shard = searched.details.shard;
+        failed.explored.shard = searched.explored.shard;
         searched = failed;
     }
 

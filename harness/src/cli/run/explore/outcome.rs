@@ -56,7 +56,7 @@ impl Outcome {
         let mut violations = Vec::new();
         if let Some(main) = &self.main {
             violations.extend(Violation::of_search(&main.explored)?);
-            if let (Some(folder), Some(shard)) = (reporter.publisher.path(), &main.details.shard) {
+            if let (Some(folder), Some(shard)) = (reporter.publisher.path(), &main.explored.shard) {
                 write_json(&folder.join(SHARD_FILE), shard)?;
             }
         }
@@ -164,7 +164,7 @@ impl Outcome {
         let others = self.totals.iter().flat_map(|it| &it.completed);
         let others = others.map(|(_, searched)| searched);
 
-        let terms = |it: &FinishedSearch| it.details.reached.terms_with_leader;
+        let terms = |it: &FinishedSearch| it.explored.reached.terms_with_leader;
         let deepest = others.clone().max_by_key(|it| (terms(it), it.states()));
         let deepest = deepest.filter(|it| Some(terms(it)) > main.map(terms));
         for searched in main.into_iter().chain(deepest) {

@@ -10,14 +10,14 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::util::command;
-use tribunal_exploration::Cut;
+use tribunal_exploration::{Cut, Exploration};
 use tribunal_histories::Trace;
 use tribunal_report::claim::Claim;
 use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, json};
-use tribunal_simulator::explore::{Exploration, why_cut};
+use tribunal_simulator::explore::why_cut;
 
 use super::flags::Args;
 use super::kept::KeptSearch;

@@ -9,7 +9,7 @@ use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::util::command::quoted;
-use tribunal_exploration::{Asked, Cut, SearchDetails, SearchOptions, Strategy};
+use tribunal_exploration::{Asked, Cut, Exploration, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
 use tribunal_report::claim::{Bound, Bounds, Claim};
@@ -17,9 +17,7 @@ use tribunal_report::explain::labelled;
 use tribunal_report::progress::now;
 use tribunal_simulator::claim::reached::unread_write;
 use tribunal_simulator::claim::{SearchSummary, Subject};
-use tribunal_simulator::explore::{
-    Exploration, ExploreRequest, config_of, doubts, explore_protocol_with,
-};
+use tribunal_simulator::explore::{ExploreRequest, config_of, doubts, explore_protocol_with};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
@@ -39,7 +37,6 @@ pub(super) struct FinishedSearch {
     pub(super) request: ExploreRequest,
     pub(super) options: SearchOptions,
     pub(super) explored: Exploration,
-    pub(super) details: SearchDetails,
     pub(super) scope: Scope,
     pub(super) elapsed: Duration,
     /// The processor time of the whole process during the search.
@@ -62,14 +59,13 @@ impl FinishedSearch {
         let explored = explore_protocol_with(steps, &request, &options, &mut |progress| {
             watcher.look(progress)
         });
-        let (explored, details) = explored.map_err(Failure::usage)?;
+        let explored = explored.map_err(Failure::usage)?;
         Ok(Self {
             scope: Scope::of(steps, &request, &explored.tested)?,
             protocol,
             request,
             options,
             explored,
-            details,
             elapsed: began.elapsed(),
             cpu: cpu_time().saturating_sub(cpu),
             peak_bytes: watcher.peak_bytes,
@@ -114,6 +110,7 @@ impl FinishedSearch {
                 violated: None,
                 because: Vec::new(),
                 actions: None,
+                path: None,
                 counterexample: None,
                 ..std::mem::take(&mut self.explored)
             };
@@ -131,9 +128,9 @@ impl FinishedSearch {
 
     /// Lists why the search may have missed a violation.
     pub(super) fn doubts(&self) -> Vec<Doubt> {
-        let mut doubts = doubts(self.explored.cut.as_ref(), &self.details, why_incomplete);
+        let mut doubts = doubts(&self.explored, why_incomplete);
         if self.answer() == Answer::Valid && self.options.shard.is_none() {
-            doubts.extend(unread_write(&self.request.budget, self.details.reached));
+            doubts.extend(unread_write(&self.request.budget, self.explored.reached));
         }
         doubts
     }
@@ -150,7 +147,7 @@ impl FinishedSearch {
 
     pub(super) fn summary(&self) -> SearchSummary<'_> {
         let subject = Subject::Protocol(self.protocol.name);
-        SearchSummary::of(subject, &self.request, &self.explored, &self.details)
+        SearchSummary::of(subject, &self.request, &self.explored)
     }
 
     /// Returns the bounds, with the disks and the settings.
@@ -210,11 +207,11 @@ impl FinishedSearch {
             "budget": self.request.budget,
             "scope": self.scope.json(),
             "reductions": self.request.reductions,
-            "engine": self.details.engine,
-            "reached": self.details.reached,
-            "workers": self.details.workers,
+            "engine": self.explored.engine,
+            "reached": self.explored.reached,
+            "workers": self.explored.workers,
             "fairness": self.options.fairness,
-            "resumed_from": self.details.resumed_from,
+            "resumed_from": self.explored.resumed_from,
             "elapsed_ms": u64::try_from(self.elapsed.as_millis()).unwrap_or(u64::MAX),
             "cpu_ms": u64::try_from(self.cpu.as_millis()).unwrap_or(u64::MAX),
             "peak_bytes": self.peak_bytes,

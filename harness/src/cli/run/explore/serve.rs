@@ -40,15 +40,15 @@ pub(super) fn run(
     thread::spawn(move || {
         // The server reports errors in the request.
         let (request, options) = &background;
-        let Ok((found, _)) = explore_protocol_with(steps, request, options, &mut |progress| {
+        let Ok(found) = explore_protocol_with(steps, request, options, &mut |progress| {
             watcher.look(progress)
         }) else {
             return;
         };
         let states = grouped(found.progress.distinct as u64);
-        note(&match found.violated {
-            Some(violated) => {
-                let places: Vec<_> = found.places.iter().map(usize::to_string).collect();
+        note(&match found.violated.zip(found.path) {
+            Some((violated, path)) => {
+                let places: Vec<_> = path.places.iter().map(usize::to_string).collect();
                 let path = places.join("/");
                 let property = property_label(protocol.name, &violated);
                 format!("{property} is violated: http://{address}/#/steps/{path}")

@@ -104,7 +104,7 @@ fn of_command(args: &Args, results: &Results, sample: &Sample) -> Vec<Doubt> {
 }
 
 fn of_search(attempt: &Attempt, statistics: &Statistics) -> Vec<Doubt> {
-    let (budget, details) = (attempt.budget(), &attempt.details);
+    let (budget, explored) = (attempt.budget(), &attempt.explored);
     let mut doubts = Vec::new();
     for name in named_timers(&budget.timeouts) {
         if !statistics.timers.contains(name) {
@@ -113,7 +113,7 @@ fn of_search(attempt: &Attempt, statistics: &Statistics) -> Vec<Doubt> {
             )));
         }
     }
-    if budget.term.is_some() && details.events.is_none() {
+    if budget.term.is_some() && explored.events.is_none() {
         doubts.push(Doubt::Incomplete(
             "--terms needs protocol events; print them, or use --timeouts".to_owned(),
         ));
@@ -121,9 +121,9 @@ fn of_search(attempt: &Attempt, statistics: &Statistics) -> Vec<Doubt> {
 
     let cut = attempt.explored.cut.as_ref();
     if cut.is_none() {
-        doubts.extend(reached::unread_write(budget, details.reached));
+        doubts.extend(reached::unread_write(budget, explored.reached));
     }
-    doubts.extend(explore::doubts(cut, details, |cut| match cut {
+    doubts.extend(explore::doubts(explored, |cut| match cut {
         Cut::Unanswered(operations) => format!(
             "`{}` never succeeded; allow more timeouts (--timeouts), or choose operations that can",
             operations.join("`, `")

@@ -121,15 +121,15 @@ pub(super) fn finish(
 }
 
 fn json_of(attempt: &Attempt) -> serde_json::Value {
-    let (budget, details) = (attempt.budget(), &attempt.details);
+    let (budget, explored) = (attempt.budget(), &attempt.explored);
     json!({
         "budget": budget,
         "breaks": budget.grain.can_break_off().then_some(budget.breaks),
         "turns": budget.turns,
-        "progress": attempt.explored.progress,
-        "cut": attempt.explored.cut,
-        "events": details.events,
-        "reached": details.reached,
+        "progress": explored.progress,
+        "cut": explored.cut,
+        "events": explored.events,
+        "reached": explored.reached,
     })
 }
 
@@ -298,7 +298,7 @@ fn details(workload: &str, results: &Results, statistics: &Statistics) -> Vec<Fa
     let mut facts = vec![Fact::new("timers", timers), Fact::new("history", history)];
 
     if let Some(largest) = results.largest() {
-        facts.extend(largest.details.events.iter().flat_map(events::facts));
+        facts.extend(largest.explored.events.iter().flat_map(events::facts));
         facts.extend(largest.summary().sizes());
     }
     facts.retain(|fact| !fact.text.is_empty() && fact.label != "checked");
@@ -327,7 +327,7 @@ fn assumptions(args: &Args, searches: &[Attempt]) -> Vec<String> {
     }
     if searches
         .iter()
-        .any(|it| it.details.events.is_none() && it.details.reached.leaders > 1)
+        .any(|it| it.explored.events.is_none() && it.explored.reached.leaders > 1)
     {
         assumed.push("a write that completes without the first leader has a second one".to_owned());
     }
@@ -376,7 +376,7 @@ fn guesses(searches: &[Attempt]) -> Vec<String> {
 
 /// Lists the properties for JUnit.
 fn checked(workload: &str, searches: &[Attempt]) -> Vec<Checked> {
-    let coverage = searches.iter().flat_map(|it| &it.details.events);
+    let coverage = searches.iter().flat_map(|it| &it.explored.events);
     let rules = coverage
         .flat_map(|it| it.rules())
         .filter(|(_, checks)| *checks > 0);

@@ -21,7 +21,7 @@ pub(super) struct SilentNodes<'a> {
 impl<'a> SilentNodes<'a> {
     /// Returns `None` if all nodes have printed an event, or none has.
     pub(super) fn of(nodes: usize, searches: &'a [Attempt]) -> Option<Self> {
-        let mut coverages = searches.iter().filter_map(|it| it.details.events.as_ref());
+        let mut coverages = searches.iter().filter_map(|it| it.explored.events.as_ref());
         let names = coverages.clone().flat_map(|it| it.reporting.keys());
         let reporting = BTreeSet::from_iter(names).len();
 

@@ -11,8 +11,8 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Cut, Progress, Reached, SearchOptions};
 use tribunal_report::progress::now;
 use tribunal_simulator::claim::{Subject, Witness};
+use tribunal_simulator::explore::ExploreRequest;
 use tribunal_simulator::explore::plan::{self, OpenBounds, Opening, Stop, Target, Timers};
-use tribunal_simulator::explore::{Exploration, ExploreRequest};
 
 use super::super::flags::Args;
 use super::super::sometimes::Witnesses;
@@ -182,7 +182,7 @@ impl<'a> Program<'a> {
         })?;
 
         self.sample.runs = number;
-        self.sample.reached.add(attempt.details.reached);
+        self.sample.reached.add(attempt.explored.reached);
         if is_deep {
             self.sample.deep_states += 1;
             self.sample.states += attempt.states() as u64;
@@ -289,7 +289,7 @@ fn watched(
     })?;
 
     // A search that was told to end may still have found a problem.
-    let stop = match (requested, &searched.found.cut) {
+    let stop = match (requested, &searched.explored.cut) {
         (Some((stop, why)), Some(Cut::Stopped(cut))) if why == *cut => stop,
         (_, Some(_)) if interrupted() => Stop::Limit,
         _ => Stop::Failure,
@@ -297,11 +297,7 @@ fn watched(
     let attempt = Attempt {
         subject: Subject::Program,
         request,
-        explored: Exploration {
-            counterexample: searched.counterexample,
-            ..Exploration::of(&searched.found)
-        },
-        details: searched.details,
+        explored: searched.explored,
         has_excused: searched.has_excused,
         notes: searched.notes,
     };
