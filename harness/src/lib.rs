@@ -162,31 +162,43 @@
 
 #[cfg(feature = "audit-core")]
 pub mod audit;
+// For the binary, our tests and `harness/libraries`.
 #[cfg(feature = "audit-core")]
+#[doc(hidden)]
 pub mod cli;
+mod exports;
 
 #[cfg(feature = "audit-core")]
+#[doc(inline)]
 pub use audit::{Audit, audit};
-pub use tribunal_checkers::{self as checkers, Recorder, Spec};
-pub use tribunal_histories as histories;
-pub use tribunal_protocols::actor::Actor;
-pub use tribunal_protocols::{self as protocols, actor, draw, state_machine};
-pub use tribunal_simulator::calls::Random;
+pub use exports::{actor, checkers, histories, protocols, testing};
+#[doc(inline)]
+pub use tribunal_checkers::{Recorder, Spec};
+#[doc(inline)]
+pub use tribunal_protocols::{actor::Actor, draw, state_machine};
 #[cfg(feature = "html")]
-pub use tribunal_simulator::page_of;
-pub use tribunal_simulator::testing::{Failure, Service};
+#[doc(inline)]
+pub use tribunal_simulator::testing::page_of;
+#[doc(inline)]
 pub use tribunal_simulator::{
-    Explore, Simulate, SimulateAsync, asynchronous, explore, explore_opaque, explore_service,
-    protocol_events, simulate, simulate_async, simulate_nodes, simulate_service, testing,
+    asynchronous::{self, Random, SimulateAsync, simulate_async},
+    protocol_events,
+    testing::{
+        Explore, Failure, Service, Simulate, explore, explore_opaque, explore_service, simulate,
+        simulate_nodes, simulate_service,
+    },
 };
 
 /// The names that most tests need: `use tribunal::prelude::*;`.
 pub mod prelude {
-    pub use tribunal_simulator::prelude::*;
-
-    pub use crate::actor::NodeId;
+    pub use crate::actor::{Actor, Context, Event, NodeId, Request, Running};
     pub use crate::asynchronous::Failed;
     #[cfg(feature = "audit-core")]
     pub use crate::audit;
-    pub use crate::{Random, Recorder, Spec, explore, simulate_async};
+    pub use crate::state_machine::{Action, Object, Output, StateMachine};
+    pub use crate::testing::{Call, Failure, Faults, Reason, Service};
+    pub use crate::{
+        Random, Recorder, Spec, explore, explore_service, simulate, simulate_async,
+        simulate_service,
+    };
 }

@@ -15,7 +15,6 @@ pub mod calls;
 #[doc(hidden)]
 pub mod claim;
 mod conditions;
-// `tribunal` re-exports this module together with the function of the same name.
 #[doc(hidden)]
 pub mod explore;
 #[doc(hidden)]
@@ -35,8 +34,6 @@ pub mod steps;
 pub mod testing;
 
 pub use testing::asynchronous::{self, SimulateAsync, simulate_async};
-#[cfg(feature = "html")]
-pub use testing::page_of;
 pub use testing::{
     Explore, Simulate, explore, explore_opaque, explore_service, simulate, simulate_nodes,
     simulate_service,
