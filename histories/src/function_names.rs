@@ -61,13 +61,11 @@ impl FunctionNames {
 
 impl History {
     /// Returns whether an operation has a name such as `read` or `dequeue`.
-    #[doc(hidden)]
     pub fn is_read(&self, operation: &Operation) -> bool {
         READS.contains(&self.function(operation.function))
     }
 
     /// Returns whether any operation has such a name.
-    #[doc(hidden)]
     pub fn has_reads(&self) -> bool {
         self.functions.iter().any(|name| READS.contains(&&**name))
     }

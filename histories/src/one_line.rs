@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 /// Escapes line feeds as reports escape other control characters.
-#[doc(hidden)]
 pub fn one_line(text: &str) -> Cow<'_, str> {
     if text.contains('\n') {
         text.replace('\n', "\\u000a").into()

@@ -70,7 +70,6 @@ pub mod two_phase_commit;
 #[cfg(feature = "protocols")]
 pub mod zab;
 
-#[doc(hidden)]
 pub use tribunal_core::variation;
 #[doc(inline)]
 pub use tribunal_core::{
@@ -91,7 +90,6 @@ pub use world::World;
 
 /// Returns up to which index a leader of the built-in ZAB counts each node's history as stored. Its view does not show
 /// that. The list is empty for any other state.
-#[doc(hidden)]
 pub fn zab_acknowledgements(state: &dyn std::any::Any) -> Vec<(tribunal_histories::NodeId, u64)> {
     #[cfg(feature = "protocols")]
     if let Some(node) = state.downcast_ref::<zab::Zab>() {

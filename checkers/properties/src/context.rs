@@ -59,7 +59,6 @@ impl PreviousView {
     }
 
     /// Returns the view after an observation of this node. It reads no other node.
-    #[doc(hidden)]
     pub fn after(self: &Arc<Self>, now: &Observation<'_>) -> Arc<Self> {
         let mut view = Arc::clone(self);
         Self::update(&mut view, now, self.kept_in(&now.view.log));

@@ -21,7 +21,6 @@ pub mod committed;
 pub mod common;
 pub mod context;
 pub mod diagnostic;
-#[doc(hidden)]
 pub mod events;
 #[cfg(feature = "protocols")]
 pub mod gossip;

@@ -116,7 +116,6 @@ pub trait Boxed {
     fn as_any(&self) -> &dyn Any;
 
     /// Estimates the bytes that its memory takes.
-    #[doc(hidden)]
     fn size_estimate(&self) -> usize {
         size_of_val(self)
     }

@@ -10,7 +10,6 @@ pub(super) const LOST_UPDATE: &str = "lost-update";
 impl Counterexample {
     /// Returns the name of a dependency cycle, as in Adya's thesis and Elle: `G1c`, `G-single-realtime`, `lost-update`.
     /// Returns `None` if the counterexample is not a cycle.
-    #[doc(hidden)]
     pub fn anomaly_name(&self) -> Option<String> {
         match self {
             Self::Transactions { broken, cycles, .. } => name_of_cycles(broken.level, cycles),

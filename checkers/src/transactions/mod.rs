@@ -35,7 +35,6 @@ use objects::{LIST_OPERATIONS, Objects, REGISTER_OPERATIONS};
 pub use objects::{LISTS, REGISTERS};
 pub(crate) use register_order::order_of_registers;
 use report::check;
-#[doc(hidden)]
 pub use report::strongest_levels;
 
 /// Isolation levels: their names, which level implies which, and the order of transactions that must be kept.

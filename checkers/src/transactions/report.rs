@@ -66,7 +66,6 @@ pub(super) fn check(
 
 /// Returns the strongest levels that hold in a history with real-time order. Returns `None` if `model` is not one of
 /// transactions, or cannot judge the history.
-#[doc(hidden)]
 pub fn strongest_levels(history: &History, model: &str, stop: Stop<'_>) -> Option<Vec<Isolation>> {
     let objects = match model {
         LISTS => Objects::Lists,

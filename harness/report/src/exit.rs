@@ -58,7 +58,6 @@ impl Exit {
     }
 
     /// Returns the nearest of a checker's three answers.
-    #[doc(hidden)]
     pub fn answer(self) -> Answer {
         match self {
             Self::Valid => Answer::Valid,
@@ -124,10 +123,8 @@ pub struct Failure {
 }
 
 /// Set by the first Ctrl-C or SIGTERM, in a process that listens for them.
-#[doc(hidden)]
 pub static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
-#[doc(hidden)]
 pub fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }

@@ -5,7 +5,6 @@
 #![allow(missing_docs, reason = "the crate is internal")]
 
 pub mod assertions;
-#[doc(hidden)]
 pub mod build;
 pub mod claim;
 pub mod columns;

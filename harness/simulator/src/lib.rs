@@ -12,12 +12,9 @@
 //! what that re-exports is stable.
 
 pub mod calls;
-#[doc(hidden)]
 pub mod claim;
 mod conditions;
-#[doc(hidden)]
 pub mod explore;
-#[doc(hidden)]
 pub mod export;
 pub mod nearest;
 mod no_return;

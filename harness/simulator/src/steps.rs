@@ -3,7 +3,6 @@
 //! A trace has no clock, so a liveness failure cannot be shrunk step by step. Instead, a smaller plan is searched for
 //! that also fails.
 
-#[doc(hidden)]
 pub mod changes;
 
 use anyhow::Result;

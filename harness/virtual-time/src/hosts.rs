@@ -143,7 +143,6 @@ pub(crate) fn order(order: &Order) -> io::Result<()> {
 }
 
 /// Passes each write to the debug log of the world's caller. A program cannot tell whether that log is on.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Log;
 

@@ -10,7 +10,6 @@ use std::path::Path;
 pub(crate) const LENGTH_ONLY: u32 = 0x2000_0200;
 
 /// Returns the length of a file, or 0 if it cannot be found. Also works outside a world.
-#[doc(hidden)]
 #[must_use]
 pub fn file_length(path: &Path) -> u64 {
     #[cfg(has_worlds)]

@@ -22,10 +22,7 @@
 //! says what it is and what helps. Programs see all files of the machine, but read-only. `/tmp` is their own copy, and
 //! [`FOLDER`] is empty at the beginning.
 //!
-//! # Stability
-//! This crate is internal to Tribunal. Apart from the items of earlier releases, only what the crate `tribunal`
-//! re-exports is stable. [`containers`], [`cpu`], [`inspection`], [`journal`], [`machine`], [`nodes`], [`threads`] and
-//! [`machine_lacks`] may change in any release.
+//! This crate is internal: depend on `tribunal`.
 //!
 //! # Limits
 //! Threads switch at system calls. Every fourth seed also pre-empts them at a few instructions, so a race between two

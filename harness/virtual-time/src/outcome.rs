@@ -118,7 +118,6 @@ impl Ending {
     }
 
     /// Returns the busiest host and its activity, if the nodes have used up their budget.
-    #[doc(hidden)]
     pub fn as_busy(&self) -> Option<(u32, &str)> {
         let Self::Stuck(texts) = self else {
             return None;
@@ -198,12 +197,4 @@ pub enum Error {
     /// The supervisor ended without a result.
     #[error("the virtual-time supervisor exited unexpectedly: {0}")]
     Supervisor(String),
-}
-
-impl Error {
-    /// Returns whether the cause is this machine, so that no program could run.
-    #[must_use]
-    pub fn is_obstacle(&self) -> bool {
-        matches!(self, Self::OtherSystem | Self::Machine { .. })
-    }
 }

@@ -22,7 +22,6 @@ struct OriginHeader<'a> {
 
 impl Format {
     /// Returns whether Jepsen writes it. Such files get the verdicts of Jepsen's own checkers.
-    #[doc(hidden)]
     pub fn is_from_jepsen(self) -> bool {
         matches!(self, Self::Edn | Self::JepsenJson | Self::JepsenLog)
     }

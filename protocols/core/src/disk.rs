@@ -33,7 +33,6 @@ pub enum CrashLoss {
 
 impl CrashLoss {
     /// Returns how many of these unsynced writes are lost or torn.
-    #[doc(hidden)]
     pub fn lost_of(self, writes: usize) -> usize {
         match self {
             Self::All | Self::Disk => writes,

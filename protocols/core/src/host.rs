@@ -31,7 +31,6 @@ pub struct Host<N: Node> {
     pub(crate) surroundings: Surroundings,
     node: N,
     /// The result of the rules for the last step.
-    #[doc(hidden)]
     pub rule_check: Option<RuleCheck>,
 }
 

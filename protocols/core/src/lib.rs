@@ -2,7 +2,7 @@
 //!
 //! The engine depends only on this crate, so an edit to a protocol does not rebuild it.
 //!
-//! This crate is internal: `tribunal-protocols` re-exports what is stable.
+//! This crate is internal: `tribunal` re-exports what is stable.
 
 pub mod actor;
 pub mod any;
@@ -14,15 +14,12 @@ pub mod draw;
 mod event_barrier;
 pub mod explored;
 pub mod host;
-#[doc(hidden)]
 pub mod listed;
 pub mod rules;
 pub mod staged;
 pub mod state_machine;
-#[doc(hidden)]
 pub mod surroundings;
 pub mod transaction;
-#[doc(hidden)]
 pub mod variation;
 pub mod versioned_store;
 pub mod world;

@@ -168,7 +168,6 @@ impl Transaction {
     }
 
     /// Returns the steps as a history records them, each read with the value that it found, if that is known.
-    #[doc(hidden)]
     pub fn record(&self, found: &[Value]) -> Value {
         let mut found = found.iter();
         Value::list(self.steps().map(|step| {
@@ -182,7 +181,6 @@ impl Transaction {
     }
 
     /// Returns the transaction that has this record in a history.
-    #[doc(hidden)]
     pub fn from_record(steps: &Value) -> Option<Self> {
         let steps = steps.as_items()?.iter().map(|step| {
             let [access, key, value] = step.as_items()? else {

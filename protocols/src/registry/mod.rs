@@ -21,7 +21,6 @@ mod own {
 
 pub use own::PROTOCOLS;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub use own::variations;
 
 /// A protocol, as the registry describes it.

@@ -20,7 +20,9 @@ const FORGET_EVERY: u64 = 1_024;
 /// The events that show a violation.
 #[derive(Clone, Debug)]
 pub struct Breach {
+    /// Where and when they were reported.
     pub origins: Vec<Origin>,
+    /// The nodes' logs at the violation, if they help to explain it.
     pub diagram: Option<LogDiagram>,
     /// The name of the event that completed the violation, unless time had to pass first.
     pub event: Option<&'static str>,
@@ -29,6 +31,7 @@ pub struct Breach {
 /// A malformed or inconsistent event.
 #[derive(Clone, Debug)]
 pub struct EventError {
+    /// Where and when it was reported.
     pub origin: Origin,
     /// What is wrong, and what to do.
     pub why: String,
@@ -525,7 +528,6 @@ impl EventChecker {
 
     /// Returns a number that is the same for two steps if they add the same to the [coverage](Self::coverage). It is
     /// much cheaper than that.
-    #[doc(hidden)]
     pub fn coverage_key(&self, before: Option<&Self>) -> u64 {
         let (Details { cx, nodes, .. }, old) = (&self.details.0, before.map(|it| &it.details.0.cx));
         let added = [

@@ -27,6 +27,7 @@ pub(super) const fn position(index: u64) -> Position {
 /// Where and when an event was reported.
 #[derive(Clone, Copy, Debug)]
 pub struct Origin {
+    /// The node that reported it.
     pub node: NodeId,
     /// The number of its source. Events of Rust code have none.
     pub source: Option<u16>,

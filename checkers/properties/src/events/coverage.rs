@@ -103,6 +103,7 @@ impl SkippedCheck {
 /// Counts of events and checks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventCoverage {
+    /// The protocol of the events.
     pub protocol: Protocol,
     /// True if all events had a common clock.
     pub has_clock: bool,
@@ -115,6 +116,7 @@ pub struct EventCoverage {
     pub events: BTreeMap<String, u64>,
     /// The number of checks, by the name of the property.
     pub checks: BTreeMap<String, u64>,
+    /// The number of checks that were skipped, by kind.
     pub unchecked: BTreeMap<SkippedCheck, u64>,
     /// The number of snapshots that included entries which their node lacked.
     #[serde(default)]

@@ -111,10 +111,12 @@ impl EventReader {
         self.sources[source].events
     }
 
+    /// Returns whether a source has had any event.
     pub fn has_events(&self, source: usize) -> bool {
         self.sources[source].events > 0
     }
 
+    /// Returns whether a property is violated in any group.
     pub fn is_violated(&self) -> bool {
         self.groups.is_violated()
     }

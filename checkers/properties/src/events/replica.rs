@@ -8,7 +8,9 @@ use super::family::{Action, action_of};
 /// The newest entry of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaPosition {
+    /// Its consensus group, if the events name one.
     pub group: Option<String>,
+    /// Its node.
     pub node: NodeId,
     /// False if the node reports only which entries it appends.
     pub is_applied: bool,

@@ -89,6 +89,7 @@ pub(super) static COMMIT_MATCHED: PropertyInfo = PropertyInfo {
 /// What a property needs to be checked.
 #[derive(Debug)]
 pub struct Rule {
+    /// The property.
     pub property: &'static PropertyInfo,
     /// Sets of events, any one of which is enough.
     pub needs: &'static [&'static [&'static str]],

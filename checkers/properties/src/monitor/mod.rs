@@ -1,6 +1,5 @@
 //! Shows every observation of a run to a set of properties, and keeps the first violation.
 
-#[doc(hidden)]
 pub mod table;
 
 use std::hash::{BuildHasher, Hasher};
@@ -166,7 +165,6 @@ impl Monitor {
     }
 
     /// Sets the checker for protocol events.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_events(self, checker: EventChecker) -> Self {
         Self {
@@ -176,7 +174,6 @@ impl Monitor {
     }
 
     /// Returns what protocol events have shown.
-    #[doc(hidden)]
     pub fn events(&self) -> Option<&EventChecker> {
         self.events.as_deref()
     }
@@ -186,7 +183,6 @@ impl Monitor {
     }
 
     /// Judges a protocol event. The events of each node must come in order.
-    #[doc(hidden)]
     pub fn observe_event(&mut self, origin: Origin, event: &ProtocolEvent) {
         if self.violations.is_empty() {
             let result = self.events_mut().observe(origin, event);
@@ -195,7 +191,6 @@ impl Monitor {
     }
 
     /// Judges the properties that count quorums, once the events of all nodes up to `time` have been observed.
-    #[doc(hidden)]
     pub fn settle_events(&mut self, time: u64) {
         if self.violations.is_empty() {
             let result = self.events_mut().settle(time);
@@ -212,7 +207,6 @@ impl Monitor {
     }
 
     /// Returns what each node showed last.
-    #[doc(hidden)]
     pub fn views(&self) -> &[Arc<PreviousView>] {
         &self.views
     }

@@ -39,7 +39,6 @@ pub(crate) fn sentences(
 
 impl Core {
     /// Says whether the core is minimal. This is the last sentence of its verdict.
-    #[doc(hidden)]
     pub fn minimality(&self) -> String {
         match (self.operations.len(), self.minimal) {
             (1, _) => "This operation alone is a counterexample.".to_owned(),

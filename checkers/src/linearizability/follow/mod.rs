@@ -82,7 +82,6 @@ pub trait Follow {
     fn finish(&mut self) -> Result<Verdict, Violation>;
 
     /// Returns a copy that can continue with other events, if that is supported.
-    #[doc(hidden)]
     fn fork(&self) -> Option<Box<dyn Follow>> {
         None
     }
@@ -188,7 +187,6 @@ impl Running<'_> {
 #[cfg(feature = "cross-check")]
 impl Follower {
     /// Follows a history of a register, and returns the most events and processes that were kept at any time.
-    #[doc(hidden)]
     pub fn most_kept(events: &mut dyn Iterator<Item = EventRecord>) -> (usize, usize) {
         let request = CheckRequest::new("register");
         let follower = Self::of::<crate::model::Register>(&request, ProcessReuse::Reject);

@@ -22,7 +22,6 @@ pub mod cross_replay;
 mod environment;
 mod links;
 pub mod node_process;
-#[doc(hidden)]
 pub mod plan;
 mod process;
 pub(crate) mod scripted;

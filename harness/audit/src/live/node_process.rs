@@ -49,18 +49,6 @@ pub struct NodeArgs {
     relay: Option<SocketAddr>,
 }
 
-/// Why a node's process cannot continue.
-#[derive(Debug)]
-pub enum NodeError {
-    /// Its configuration is not valid for this protocol.
-    Config {
-        /// The protocol.
-        protocol: &'static str,
-        /// What is wrong with it.
-        source: serde_json::Error,
-    },
-}
-
 /// A report from a node to the process that started it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

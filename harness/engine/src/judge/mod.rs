@@ -7,7 +7,6 @@ pub mod anomaly;
 pub mod culprits;
 mod events;
 pub mod evidence;
-#[doc(hidden)]
 pub mod level;
 pub mod obligation;
 pub mod outcomes;

@@ -4,15 +4,11 @@ use tribunal_checkers::properties::{Monitor, Violation, property};
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::verdict::{Counterexample, Evidence, Judgement, Statistics};
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Limits, Verdict, check_history};
-use tribunal_core::any::AnyConfig;
 use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, SortedMap, Trace};
 
 use super::events;
-use crate::plan::model::ModelTraits;
-use crate::plan::workload::Entry;
 use crate::run::coverage::Coverage;
 
-#[doc(hidden)]
 pub use super::events::INSTRUMENTATION;
 pub use crate::run::coverage::Operations;
 
@@ -20,7 +16,6 @@ pub use crate::run::coverage::Operations;
 pub const LIVENESS: &str = "liveness";
 
 /// The name of the part of a verdict that says that all cluster properties hold.
-#[doc(hidden)]
 pub const CLUSTER_PROPERTIES: &str = "properties";
 
 /// The name of the violation if a history is not linearizable; see [`violated_by`].
@@ -156,7 +151,6 @@ impl Judged {
     }
 
     /// Judges the cluster properties, and adds the verdict of a model on the clients' history.
-    #[doc(hidden)]
     pub fn with_verdict(monitor: Option<&Monitor>, model: &str, verdict: Verdict) -> Self {
         let Self {
             mut parts,
@@ -210,7 +204,6 @@ impl Judged {
     }
 
     /// Adds the verdict that a healed cluster answered nobody, although its nodes were busy with `events` events.
-    #[doc(hidden)]
     pub fn not_live_but_busy(&mut self, operation: &str, events: u64) -> Verdict {
         self.unanswered(format!(
             "All nodes were up and connected and handled {events} events, but {operation} got no response."
@@ -218,7 +211,6 @@ impl Judged {
     }
 
     /// Adds the verdict that a node took `steps` steps without letting time pass.
-    #[doc(hidden)]
     pub fn never_done(&mut self, node: NodeId, steps: u64) -> Verdict {
         let headline = format!("no progress: {node} loops without letting time pass");
         let because = format!(
@@ -229,7 +221,6 @@ impl Judged {
     }
 
     /// Adds the verdict that an `eventually` condition did not become true within `liveness_us`.
-    #[doc(hidden)]
     pub fn never_agreed(&mut self, why: &str, liveness_us: u64, nodes: usize) -> Verdict {
         let headline = format!("no progress: after all faults had ended, {why}");
         let because = format!(
@@ -240,7 +231,6 @@ impl Judged {
     }
 
     /// Adds the verdict that an idle cluster did not settle within `liveness_us`.
-    #[doc(hidden)]
     pub fn never_settled(&mut self, why: &str, liveness_us: u64, nodes: usize) -> Verdict {
         let headline = format!("the cluster does not settle: {why}");
         let because = format!(
@@ -251,7 +241,6 @@ impl Judged {
     }
 
     /// Adds the verdict that a healed cluster did not respond, with a sentence of details.
-    #[doc(hidden)]
     pub fn unanswered(&mut self, details: String) -> Verdict {
         let headline = "no progress: the cluster did not respond after all faults had ended";
         self.violates_liveness(headline.to_owned(), details, Vec::new())
@@ -267,16 +256,6 @@ impl Judged {
             self.violated = LIVENESS.to_owned();
         }
         Verdict::new(LIVENESS, broken_at(0, nodes), vec![headline, because])
-    }
-}
-
-/// Returns the model for a workload's history. It includes the isolation level that this configuration promises, unless
-/// that is the strongest.
-pub fn promised_model(workload: &Entry, config: &AnyConfig) -> String {
-    if config.has_snapshot_isolation() && ModelTraits::of(workload.model).has_isolation_levels {
-        format!("{} at plain-snapshot-isolation", workload.model)
-    } else {
-        workload.model.to_owned()
     }
 }
 
@@ -301,7 +280,6 @@ pub fn violated_by(checker: &str) -> &str {
 }
 
 /// Returns the name of the property that an invalid verdict is about.
-#[doc(hidden)]
 pub fn violated_by_verdict(verdict: &Verdict) -> &str {
     match verdict.judgement {
         Judgement::Invalid {

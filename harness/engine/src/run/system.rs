@@ -42,7 +42,6 @@ pub trait SystemUnderTest {
     fn ledger(&mut self) -> &mut RunLog;
 
     /// Returns what the workload declares about its operations.
-    #[doc(hidden)]
     fn declarations(&self) -> Declarations {
         Declarations::default()
     }
@@ -90,17 +89,14 @@ pub trait SystemUnderTest {
 
     /// Reports the triggers that have fired to the nemesis, and takes new ones from it. It is called before faults are
     /// injected.
-    #[doc(hidden)]
     fn poll_triggers(&mut self, _nemesis: &mut Nemesis) {}
 
     /// Reduces a fault to the part that the system can take at the moment. Returns `None` if nothing is left.
-    #[doc(hidden)]
     fn admit(&mut self, fault: Fault) -> Option<Fault> {
         Some(fault)
     }
 
     /// Returns the members and the spares, if they can change.
-    #[doc(hidden)]
     fn members(&self) -> Members {
         Members::default()
     }
@@ -141,7 +137,6 @@ pub trait SystemUnderTest {
     }
 
     /// Returns the interface for the built-in faults of servers, if the system supports them.
-    #[doc(hidden)]
     fn as_server(&mut self) -> Option<&mut dyn RunServerFault> {
         None
     }
@@ -158,7 +153,6 @@ pub trait Kill {
     fn kill(&mut self, node: NodeId);
 
     /// Kills the node's processes as a power failure does, without telling the other nodes.
-    #[doc(hidden)]
     fn power_off(&mut self, node: NodeId) {
         self.kill(node);
     }
@@ -225,7 +219,6 @@ pub trait RunOwnFault {
 }
 
 /// The built-in faults of servers can begin and end.
-#[doc(hidden)]
 pub trait RunServerFault {
     fn begin(&mut self, fault: ServerFault, nodes: &BTreeSet<NodeId>);
 

@@ -132,7 +132,6 @@ fn probes_as_list<S: serde::Serializer>(
 
 impl Totals {
     /// Returns the totals of a single run.
-    #[doc(hidden)]
     pub fn of_run(subject: &Description, run: Observed) -> Self {
         let ended = Ended {
             run: Run {

@@ -39,7 +39,6 @@ pub fn of_history(path: &Path, model: &str, isolation: Option<&RequiredLevels>) 
 }
 
 /// Writes flags as `--nodes 3 --stay-down`. An empty value stands for a switch.
-#[doc(hidden)]
 pub fn flags_text(flags: &[(&str, String)]) -> String {
     let text = |(name, value): &(_, _)| format!("--{name} {value}").trim_end().to_owned();
     Vec::from_iter(flags.iter().map(text)).join(" ")

@@ -20,7 +20,6 @@ use crate::hints;
 use crate::report::{Fact, Report};
 
 /// Adds what was tested to some parts of a page: the name and the version of each program, and the subject file's text.
-#[doc(hidden)]
 pub fn with_subject(parts: &Markup, programs: &[(String, String)], text: Option<&str>) -> Markup {
     html! {
         (parts)

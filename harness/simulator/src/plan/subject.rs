@@ -93,7 +93,6 @@ impl Subject for Plan {
 
 impl Plan {
     /// Runs a seed, and also returns its protocol events. Returns `None` if the protocol has no [`Export`].
-    #[doc(hidden)]
     pub fn export(&self, seed: u64, stop: &dyn Fn() -> bool) -> Option<(Observed, Export)> {
         let protocol = runner(self.protocol).protocol()?;
         let mut export = Some(Export::of(protocol.name())?);

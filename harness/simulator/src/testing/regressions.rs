@@ -42,7 +42,9 @@ pub fn binary_name() -> Option<String> {
 /// The stored seeds of one test.
 #[derive(Debug)]
 pub struct Regressions {
+    /// The regression file.
     pub path: PathBuf,
+    /// The name of the test.
     pub test: String,
 }
 

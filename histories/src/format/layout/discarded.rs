@@ -309,7 +309,6 @@ impl History {
     }
 
     /// Returns the messages that may be answers, beginning with the most frequent.
-    #[doc(hidden)]
     pub fn discarded_answers(&self, mapping: &Mapping) -> Vec<DiscardedAnswer> {
         let mut failures = self.failures(|kind, _| kind != Kind::Ok);
         failures.retain(|it| self.other_field(it.position, CONFIRMED).is_none());
@@ -355,7 +354,6 @@ impl History {
     }
 
     /// Returns a copy in which some errors are answers. With `drops_nil_reads`, the other reads of nil say nothing.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_answers(
         &self,
@@ -442,7 +440,6 @@ pub(crate) fn confirmed(extra: &Value) -> Value {
 }
 
 /// Applies the same rule to a growing history, with the habits that its events have shown so far.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct GrowingAnswers {
     has_nil_reads: bool,

@@ -13,7 +13,6 @@ mod node;
 
 pub use config::{AnyConfig, Erasable};
 pub use datum::AnyDatum;
-#[doc(hidden)]
 pub use implementation::varied;
 pub use implementation::{Implementation, Part, implementation, renamed};
 pub use node::{Action, AnyInput, AnyNode, Nodes};

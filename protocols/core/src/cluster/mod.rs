@@ -32,7 +32,6 @@ pub use packet::{Address, Body, Packet, SharedPacket};
 pub use setup::Setup;
 pub use step::{Step, fold_delivery};
 pub use transition::SyncMode;
-#[doc(hidden)]
 pub use {node_state::SharedState, transition::Transition};
 
 use crate::any::{AnyConfig, AnyDatum, AnyNode, Implementation};
@@ -290,21 +289,6 @@ impl Cluster {
         let mut node_state = self.node_states[node.index()].clone();
         let transition = node_state.change().undergo(&what);
         Some(transition.effects)
-    }
-
-    /// Returns whether a node sends itself a message in this step.
-    pub fn tells_itself(&self, step: &Step) -> bool {
-        let Some((node, what)) = self.given(step, None) else {
-            return false;
-        };
-        let says = |transition: &Transition| {
-            transition
-                .packets
-                .iter()
-                .any(|packet| packet.from == packet.to)
-        };
-        let mut node_state = self.node_states[node.index()].clone();
-        says(&node_state.change().undergo(&what))
     }
 
     /// Returns what a step means for its node, if the step is possible now.

@@ -107,7 +107,6 @@ impl SharedState {
     }
 
     /// Returns a copy whose hash includes a number, which tells it apart from unequal states that had the same hash.
-    #[doc(hidden)]
     #[must_use]
     pub fn as_variant(&self, variant: usize) -> Self {
         let mut copy = self.clone();

@@ -9,19 +9,16 @@ use crate::contract::TimerRange;
 
 impl Cluster {
     /// Returns the state of a node.
-    #[doc(hidden)]
     pub fn node_state(&self, node: NodeId) -> &SharedState {
         &self.node_states[node.index()]
     }
 
     /// Replaces the state of a node.
-    #[doc(hidden)]
     pub fn set_node_state(&mut self, node: NodeId, state: SharedState) {
         self.node_states[node.index()] = state;
     }
 
     /// Puts a packet in flight.
-    #[doc(hidden)]
     pub fn put(&mut self, packet: SharedPacket) {
         self.network.put(packet);
     }

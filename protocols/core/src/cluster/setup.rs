@@ -70,14 +70,12 @@ impl Setup {
     }
 
     /// Turns the properties with these ids off, for everything that replays a trace of this cluster.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_properties(self, disabled: Vec<String>) -> Self {
         Self { disabled, ..self }
     }
 
     /// Returns whether the property with this id is on.
-    #[doc(hidden)]
     pub fn checks(&self, property: &str) -> bool {
         self.disabled.iter().all(|id| id != property)
     }
@@ -123,7 +121,6 @@ impl Setup {
     }
 
     /// Fills a node's disk as these words describe. Returns false if the words make no sense.
-    #[doc(hidden)]
     pub fn describe_disk(&mut self, node: NodeId, words: &str) -> bool {
         let Some(disk) = self.protocol.disk(words) else {
             return false;

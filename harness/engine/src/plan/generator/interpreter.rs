@@ -65,7 +65,6 @@ impl Context {
     }
 
     /// Makes a call on a certain thread, if it is free.
-    #[doc(hidden)]
     pub fn invoke_by(&mut self, thread: usize, call: &Call) -> Option<Next> {
         self.in_flight[thread].is_none().then(|| {
             Next::Operation(Invocation {

@@ -30,7 +30,6 @@ pub(crate) mod tests;
 
 use tribunal_histories::{Kind, Value};
 
-#[doc(hidden)]
 pub use combinators::on_first;
 pub use combinators::{calls, deferred, once, phases, reserve, scripted, seq, sleep};
 pub use interpreter::{Context, Interpreter};

@@ -20,7 +20,6 @@ pub struct Grudge {
 impl Grudge {
     /// Builds a grudge among these nodes. `drops(at, from)` says, by positions, whether a node drops the packets of
     /// another one.
-    #[doc(hidden)]
     pub fn between(nodes: &[NodeId], drops: impl Fn(usize, usize) -> bool) -> Self {
         let mut grudge = Self::default();
         for (at, node) in nodes.iter().enumerate() {

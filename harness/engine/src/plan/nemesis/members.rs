@@ -11,7 +11,6 @@ use super::fault::{DiskLoss, Fault};
 use super::grudge::Grudge;
 
 /// The nodes that can join or leave a cluster. Both sets are empty if its members are fixed.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     pub current: NodeSet,

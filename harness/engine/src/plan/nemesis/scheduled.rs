@@ -65,7 +65,6 @@ fn cut_around(round: &mut RoundContext<'_>, drops: fn(bool, bool) -> bool) -> Pl
 
 impl Family {
     /// The one-way partition that blocks the messages to the targets of a scheduled round.
-    #[doc(hidden)]
     pub const BLOCK_INCOMING: Self = Self {
         name: "partition:one-way",
         variants: &[INCOMING],
@@ -73,7 +72,6 @@ impl Family {
     };
 
     /// The one that blocks the messages from them.
-    #[doc(hidden)]
     pub const BLOCK_OUTGOING: Self = Self {
         variants: &[OUTGOING],
         ..Self::BLOCK_INCOMING

@@ -45,7 +45,6 @@ pub struct Nemesis {
 impl Nemesis {
     /// Injects these faults at these times, if they are possible then. This repeats the faults of a run, or some of
     /// them.
-    #[doc(hidden)]
     pub fn from_script(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
         let mut plan: Vec<(u64, Fault)> = faults.into_iter().collect();
         plan.sort_by_key(|(at_us, _)| *at_us);
@@ -108,7 +107,6 @@ impl Nemesis {
     }
 
     /// Lets clocks jump by up to this time, instead of half a second.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_jump_max(mut self, jump_max_us: u64) -> Self {
         for lane in &mut self.lanes {
@@ -118,7 +116,6 @@ impl Nemesis {
     }
 
     /// Replaces all later rounds by overlapping ones. The current faults end as planned.
-    #[doc(hidden)]
     pub fn begin_overlap(&mut self, allowed: AllowedFaults, seed: u64) {
         for lane in &mut self.lanes {
             lane.due_us = None;
@@ -134,7 +131,6 @@ impl Nemesis {
     }
 
     /// Brings the recording of this run's rounds up to date.
-    #[doc(hidden)]
     pub fn record_rounds(&self, recording: &mut Option<RoundScript>) {
         if let Some(lanes) = &self.overlapping {
             lanes.record_rounds(recording);
@@ -142,7 +138,6 @@ impl Nemesis {
     }
 
     /// Delays the rounds that have not begun, and the end of the faults.
-    #[doc(hidden)]
     pub fn postpone(&mut self, by_us: u64) {
         for lane in &mut self.lanes {
             lane.due_us = lane.due_us.map(|it| it + by_us);
@@ -156,7 +151,6 @@ impl Nemesis {
     }
 
     /// Returns the nodes that the current partition cuts off from a majority.
-    #[doc(hidden)]
     pub fn cut_off(&self) -> NodeSet {
         self.cut_off.iter().copied().collect()
     }
@@ -168,7 +162,6 @@ impl Nemesis {
     }
 
     /// Makes later overlapping faults follow the timers that the programs have set.
-    #[doc(hidden)]
     pub fn learn_timers(&mut self, seen_us: &[u64]) {
         if let Some(lanes) = &mut self.overlapping {
             lanes.learn_timers(seen_us);
@@ -206,7 +199,6 @@ impl Nemesis {
     }
 
     /// Keeps the minority of a rotation away for as long as a majority that has stalled `must_serve`.
-    #[doc(hidden)]
     pub fn insist(&mut self, must_serve: impl FnOnce() -> bool) {
         if let Some(rotation) = self
             .overlapping
@@ -236,7 +228,6 @@ impl Nemesis {
     }
 
     /// Makes the runtime ask again at this time.
-    #[doc(hidden)]
     pub fn wake_at(&mut self, at_us: u64) {
         self.wake_times_us.insert(at_us);
     }
@@ -274,7 +265,6 @@ impl Nemesis {
     }
 
     /// Schedules the round of a trigger. Returns its first fault with its time, unless it has none.
-    #[doc(hidden)]
     pub fn trigger(&mut self, trigger: Trigger, context: &NemesisContext) -> Option<(u64, Fault)> {
         let rounds = match trigger {
             Trigger::Step(node) => vec![self.step_triggers.as_mut()?.plan(node, context)],
@@ -293,7 +283,6 @@ impl Nemesis {
 
     /// Adds faults with their times, which may overlap with those that were added before. A partition replaces the
     /// current one, so the end of that one is dropped. A fault of servers never overlaps with itself.
-    #[doc(hidden)]
     pub fn schedule(&mut self, round: Vec<(u64, Fault)>) {
         let plan = &mut self.pending.plan;
         if let Some((from_us, first @ Fault::Server { .. })) = round.first()
@@ -323,7 +312,6 @@ impl Nemesis {
     }
 
     /// Returns the fault to inject now, or when to ask again.
-    #[doc(hidden)]
     pub fn poll(&mut self, context: &NemesisContext) -> NextFault {
         self.wake_times_us.retain(|at_us| *at_us > context.time_us);
 
@@ -353,7 +341,6 @@ impl Nemesis {
 
     /// Ends all faults for good, except that some nodes may [stay down](Self::leaving_down). Returns what has to be
     /// injected for that, in order.
-    #[doc(hidden)]
     pub fn end_all(&mut self, context: &NemesisContext) -> Vec<Fault> {
         self.lanes.clear();
         self.step_triggers = None;

@@ -106,7 +106,6 @@ static SINGLE_VARIANTS: LazyLock<Vec<Family>> = LazyLock::new(|| {
 });
 
 /// Returns the families that every runtime may know, and those that a subject's file has added.
-#[doc(hidden)]
 pub fn all_families() -> impl Iterator<Item = &'static Family> {
     FAMILIES.iter().chain(added::added())
 }
@@ -192,7 +191,6 @@ impl Family {
 
 impl Selection {
     /// Returns the families to which these faults belong.
-    #[doc(hidden)]
     pub fn for_faults<'a>(faults: impl IntoIterator<Item = &'a Fault>) -> Self {
         let kinds: BTreeSet<_> = faults
             .into_iter()
@@ -224,7 +222,6 @@ impl Selection {
     }
 
     /// Returns the families that runs may have, on a runtime with these capabilities.
-    #[doc(hidden)]
     pub fn possible(&self, capabilities: &BTreeSet<Capability>) -> Vec<&'static Family> {
         let mut families = match self {
             Self::All | Self::Swarm => all_families().collect(),
@@ -342,7 +339,6 @@ impl Selection {
     ///
     /// # Errors
     /// If the runtime does not support these faults.
-    #[doc(hidden)]
     pub fn chosen(
         &self,
         capabilities: &BTreeSet<Capability>,

@@ -6,7 +6,6 @@ use tribunal_histories::{NodeId, NodeSet};
 use super::fault::Fault;
 use super::grudge::Grudge;
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shape {

@@ -100,7 +100,6 @@ impl Entry {
 pub type Operations = fn(&Options) -> Box<dyn Generator>;
 
 /// Defaults for most entries: a single object of a cluster, with linearizable reads.
-#[doc(hidden)]
 pub const USUAL: Entry = Entry {
     name: "",
     systems: &[System::Cluster],

@@ -13,7 +13,6 @@ mod consensus;
 mod dissemination;
 mod entry;
 pub mod kafka;
-#[doc(hidden)]
 pub mod large_values;
 mod locks;
 mod long_fork;
@@ -23,7 +22,6 @@ mod registers;
 mod services;
 pub mod transactions;
 mod transfers;
-#[doc(hidden)]
 pub mod witnesses;
 
 use tribunal_histories::{EventRecord, Kind, Process, SortedSet, Value};
@@ -33,11 +31,9 @@ use crate::plan::generator::{Call, Context, Generator, deferred, seq, sleep};
 use crate::util::spelling;
 
 pub use entry::{Entry, Operations, Options, System, USUAL};
-#[doc(hidden)]
 pub use operations::retried;
 pub use probe::Probe;
 pub use transactions::TransactionShape;
-#[doc(hidden)]
 pub use transfers::{ACCOUNTS, OPENING_BALANCE};
 
 /// The generators for a run.

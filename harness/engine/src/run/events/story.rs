@@ -218,7 +218,6 @@ impl Story {
     }
 
     /// For each node, returns the versions of its log, oldest first. The last is the one after the first wrong step.
-    #[doc(hidden)]
     pub fn logs(&self) -> &[Vec<LogTail>] {
         &self.logs
     }

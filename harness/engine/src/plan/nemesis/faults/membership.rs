@@ -140,7 +140,6 @@ pub(in crate::plan::nemesis) fn evict(nodes: NodeSet, duration_us: u64, draw: &m
     exchange(nodes, nodes, duration_us, draw)
 }
 
-#[doc(hidden)]
 pub fn add_membership_family() {
     add(&FAMILY);
 }

@@ -148,7 +148,6 @@ pub(crate) fn without_effect(
 
 impl Family {
     /// Returns whether it injects this built-in fault.
-    #[doc(hidden)]
     pub fn has(&self, fault: ServerFault) -> bool {
         !self.is_user_defined() && self.strikes.contains(&fault.name())
     }

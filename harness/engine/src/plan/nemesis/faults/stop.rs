@@ -28,7 +28,6 @@ const FAMILY: Family = Family {
 
 const SHAPES: [(Shape, u32); 2] = [(Shape::One, 8), (Shape::All, 2)];
 
-#[doc(hidden)]
 pub fn add_stop_family() {
     add(&FAMILY);
 }

@@ -23,7 +23,6 @@ const FAMILY: Family = Family {
 };
 
 /// Adds the family, for the nodes that have a new version.
-#[doc(hidden)]
 pub fn add_upgrade_family(nodes: Vec<NodeId>) {
     let variant = Variant {
         name: "rolling",

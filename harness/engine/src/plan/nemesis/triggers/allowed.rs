@@ -21,7 +21,6 @@ const LOSSES: [(&str, DiskLoss); 4] = [
 pub(super) type AllowedFamily = (&'static Family, Vec<&'static Variant>);
 
 /// The way in which a system's nodes relate to each other.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
     Single,

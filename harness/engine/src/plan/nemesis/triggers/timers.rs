@@ -5,7 +5,6 @@ use std::ops::Range;
 use crate::plan::choices::SeedChoices;
 
 /// The timers of a system's programs, in microseconds.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Timers {
     /// Those that the subject file states, and those that the programs have set so far.

@@ -50,7 +50,6 @@ pub(super) const FLOOD: u64 = BURST.1 + 1;
 const MESSAGES_MAX: u64 = 14;
 
 /// One step of a rotation.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RotationRound {
     /// The minority. It returns as the next round begins.
@@ -68,7 +67,6 @@ pub struct RotationRound {
 }
 
 /// The progress of the majority after which the next round begins.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ending {

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::RotationRound;
 
 /// Everything that a run needs to rotate without a warm-up. Unlike a timed script, it follows the cluster's progress.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RoundScript {
     /// The time in which the cluster reacts to a fault, and the time that a restarted node needs.
