@@ -64,7 +64,10 @@ impl Draft {
 
     /// Gives the file its name.
     pub fn finish(self) -> io::Result<()> {
-        let file = self.file.into_inner().map_err(|it| it.into_error())?;
+        let file = self
+            .file
+            .into_inner()
+            .map_err(|it| unnamed(it.into_error()))?;
         file.persist(&self.path)?;
         Ok(())
     }

@@ -9,7 +9,7 @@ use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::util::quantity::counted;
 
 #[cfg(feature = "cli")]
-pub use stdout::{columns, print, print_report, print_styled};
+pub use stdout::{columns, print, print_report, print_styled, print_verbatim};
 
 use crate::claim::Claim;
 use crate::explain::FailureSummary;

@@ -39,7 +39,7 @@ const FREE_TABLES: [&str; 6] = [
     "workload",
 ];
 
-pub(super) fn read_file(path: &Path) -> io::Result<String> {
+pub(super) fn read_file(path: impl AsRef<Path>) -> io::Result<String> {
     let mut text = String::new();
     File::open(path)?
         .take(FILE_BYTES_MAX + 1)
@@ -47,7 +47,7 @@ pub(super) fn read_file(path: &Path) -> io::Result<String> {
     if text.len() as u64 > FILE_BYTES_MAX {
         let limit = size(FILE_BYTES_MAX);
         return Err(io::Error::other(format!(
-            "a subject file can have at most {limit}"
+            "the files of a subject can have at most {limit}"
         )));
     }
     Ok(text)

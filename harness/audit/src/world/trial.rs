@@ -9,6 +9,7 @@
 //!
 //! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::sync::PoisonError;
@@ -19,7 +20,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::subject::{Observed, Subject};
-use tribunal_histories::NodeId;
+use tribunal_histories::{History, Kind, NodeId, Process};
 use tribunal_report::progress::now;
 use tribunal_virtual_time::{Blocked, Ending, REFUSED_CALLS};
 
@@ -137,11 +138,11 @@ impl<E: Subject> InVirtualTime<E> {
 
         let refused = fs::read_to_string(self.folder.join(REFUSED_CALLS)).unwrap_or_default();
         let signs = Signs {
-            // A world without an ending could not be run at all.
-            has_met_limit: ending_of(&self.folder, seed).is_none_or(|it| is_limit(&it))
-                && other.is_none(),
+            has_met_limit: other.is_none()
+                && ending_of(&self.folder, seed).is_some_and(|it| is_limit(&it)),
             has_refusals: refused.lines().any(|it| !it.contains(": rdrand: ")),
             blocked: Blocked::read(&self.folder),
+            complaint: neighbours::complaint_in(&self.folder.join(seed.to_string())),
             has_script_error: run.has_script_error(),
             needs_successes,
         };
@@ -163,6 +164,8 @@ struct Signs {
     /// True if a system call was refused, which programs often do without.
     has_refusals: bool,
     blocked: Blocked,
+    /// A line in which a program says that it could not write.
+    complaint: Option<String>,
     has_script_error: bool,
     needs_successes: bool,
 }
@@ -172,6 +175,7 @@ impl Signs {
     fn judge(mut self, outcomes: &Outcomes) -> Result<(), Unfit> {
         let has_begun = outcomes.simulated_us > 0;
         let is_served = serves(&outcomes.faults);
+        let is_one_sided = is_one_sided(&outcomes.history);
         let silent = silent_node(&outcomes.faults).filter(|_| self.needs_successes);
         let why = match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if is_interference(why) || why.starts_with(NO_DATA) => {
@@ -184,6 +188,9 @@ impl Signs {
             }
             Judgement::Unknown { why, .. } if self.needs_successes && !is_served => why.clone(),
             Judgement::Invalid { .. } => return Ok(()),
+            _ if is_one_sided && !self.blocked.paths.is_empty() => {
+                "only one kind of operation has succeeded".to_owned()
+            }
             _ => match silent {
                 Some(node) => format!("no client of {node} succeeded in virtual time"),
                 None => return Ok(()),
@@ -191,24 +198,35 @@ impl Signs {
         };
 
         if self.has_met_limit {
-            // The node that would have listened there may never have come that far.
+            // The limit explains the failure. The node that would have listened may never have come that far.
             let addresses = &mut self.blocked.addresses;
-            addresses.retain(|it| !it.ip().is_loopback() || neighbours::answers(*it));
+            addresses.retain(neighbours::is_reachable);
         }
         let is_limit = (self.has_met_limit || self.has_refusals) && !self.has_script_error;
-        match neighbours::advice(&self.blocked) {
+        match neighbours::advice(&self.blocked, self.complaint.as_deref()) {
             // Nodes that serve have done without whatever they wanted outside.
-            Some(_) if is_served && !self.has_met_limit => Ok(()),
+            Some(_) if is_served && !is_one_sided && !self.has_met_limit => Ok(()),
             Some(advice) => Err(Unfit::Mistake(format!("{why}\n{advice}"))),
             None if is_limit => Err(Unfit::Limit(why)),
             None if has_begun || self.has_script_error => Ok(()),
-            None => Err(Unfit::Mistake(why)),
+            None => Err(Unfit::Mistake(format!("{why}\n{}", neighbours::WAY_OUT))),
         }
     }
 }
 
 fn is_limit(ending: &Ending) -> bool {
     !matches!(ending, Ending::Exited { .. } | Ending::TimeLimit)
+}
+
+/// Returns whether clients have tried several kinds of operations, but only one of them works, such as reads.
+fn is_one_sided(history: &History) -> bool {
+    let kinds = |kind| {
+        let events = history
+            .records()
+            .filter(|it| it.kind == kind && matches!(it.process, Process::Client(_)));
+        BTreeSet::from_iter(events.map(|it| it.function)).len()
+    };
+    kinds(Kind::Invoke) > 1 && kinds(Kind::Ok) == 1
 }
 
 fn serves(covered: &Coverage) -> bool {

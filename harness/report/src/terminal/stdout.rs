@@ -34,12 +34,16 @@ pub fn print(text: &str) {
 
 /// Prints lines that have colours. If that fails for another reason than a closed pipe, warns once.
 pub fn print_styled(text: &str) {
+    print_verbatim(&secrets::hide(text));
+}
+
+/// Prints a text of our own, such as a page of the manual, whose examples only look like secrets.
+pub fn print_verbatim(text: &str) {
     if IS_UNREAD.load(Ordering::Relaxed) {
         return;
     }
 
-    let text = secrets::hide(text);
-    let text = crate::escape::workflow_commands(&text);
+    let text = crate::escape::workflow_commands(text);
     let mut out = anstream::stdout();
     let written = out.write_all(format!("{text}\n").as_bytes());
     if let Err(error) = written.and_then(|()| out.flush()) {

@@ -7,6 +7,7 @@ use std::path::Path;
 use tribunal_engine::util::secrets;
 use tribunal_histories::file::{self, Mark};
 pub(crate) use tribunal_report::marks::*;
+use tribunal_report::progress::note;
 
 use crate::cli::{Failure, Resolved};
 
@@ -62,4 +63,11 @@ pub(crate) fn check<'a>(
 pub(crate) fn write(path: &Path, mark: Mark, text: &str) -> Result<(), Failure> {
     check(path, mark, [])?;
     file::write(path, &*secrets::hide(text)).map_err(Failure::cannot("write", path))
+}
+
+/// Warns about such a file if it was not written. It may still have an earlier verdict, so no other warning covers it.
+pub(crate) fn warn_unless_written<T>(written: Result<T, Failure>) -> Option<T> {
+    written
+        .map_err(|error| note(&format!("warning: {error}")))
+        .ok()
 }

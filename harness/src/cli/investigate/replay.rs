@@ -5,26 +5,27 @@ mod nearby;
 mod trace;
 mod world;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tribunal_audit::world::changed_parameters;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::conclude::Decision;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::run::coverage::Topic;
+use tribunal_engine::util::secrets;
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report, sentences};
 
 use self::inspect::InspectArgs;
 use self::nearby::Rerun;
 use self::trace::{Source, run_seed};
-use crate::cli::files::recording::{Recording, before_shrinking, regression_file};
+use crate::cli::files::recording::{Recording, WORLD_FILE, before_shrinking, regression_file};
 use crate::cli::files::traces::read_trace;
 use crate::cli::judge::check;
 use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WORKLOAD, WithHelp};
 use crate::cli::plan::simulation::PlanArgs;
-use crate::cli::{Exit, Failure, Resolved, seed};
+use crate::cli::{CliCommand, Exit, Failure, Resolved, parse_words, seed};
 
 const HELP: Help = Help {
     examples: &[
@@ -134,6 +135,9 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 
     if let Some(file) = args.trace.as_deref().and_then(regression_file) {
+        if supplies_unnoticed_secret(args, &file) {
+            return run_again(resolved);
+        }
         return Rerun { args, resolved }.file(&file);
     }
 
@@ -152,6 +156,10 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         }
         recording => recording,
     };
+    if matches!(&recording, Recording::World(it) if supplies_unnoticed_secret(args, &it.join(WORLD_FILE)))
+    {
+        return run_again(resolved);
+    }
     let parameters = &match &recording {
         Recording::World(folder) if !parameters.is_empty() => {
             changed_parameters(folder, parameters)?
@@ -199,6 +207,33 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         }
         Recording::World(folder) => world::replay(args, resolved, folder),
         Recording::Check(folder) => check::repeat(&folder, &args.report, resolved),
+    }
+}
+
+/// Returns whether `--set` has a value that a stored command treats as a secret, although its name is ordinary.
+fn supplies_unnoticed_secret(args: &Args, stored: &Path) -> bool {
+    let mut parameters = args
+        .plan
+        .set
+        .iter()
+        .filter(|it| !secrets::is_concealed(&it.1))
+        .peekable();
+    let text = parameters
+        .peek()
+        .and_then(|_| std::fs::read_to_string(stored).ok())
+        .unwrap_or_default();
+    parameters
+        .filter(|(name, _)| secrets::note_stored(name, &text))
+        .count()
+        > 0
+}
+
+/// Parses the command again, which conceals that value, and runs it.
+fn run_again(resolved: &Resolved) -> anyhow::Result<Exit> {
+    let (cli, resolved) = parse_words(&resolved.arguments[1..])?;
+    match cli.command {
+        CliCommand::Replay(args) => run(&args, &resolved),
+        _ => anyhow::bail!("the command is not a replay"),
     }
 }
 

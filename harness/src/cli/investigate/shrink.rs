@@ -269,6 +269,8 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
             "seed {seed} does not fail, so there is nothing to shrink"
         ))
         .into()),
+        // The audit has printed its own error.
+        Exit::Usage => Ok(Exit::Usage),
         exit => {
             let why = format!("the audit could not run again (exit code {})", exit.code());
             Err(Failure::unavailable(why).into())

@@ -1,6 +1,8 @@
 //! Takes the [secrets] out of a command line, before anything can print or store them.
 
 use std::ffi::OsString;
+use std::fs;
+use std::path::Path;
 
 use tribunal_engine::util::secrets;
 
@@ -12,6 +14,20 @@ pub(crate) fn conceal(arguments: &[OsString]) -> Vec<OsString> {
     let is_simulated = has("--seed") || has("--guided-seed");
     if !(has("audit") || has("maelstrom") || has("replay") && !is_simulated) {
         return arguments.to_vec();
+    }
+
+    // The subject shows which parameters are secrets despite their names.
+    let is_subject = |word: &&String| {
+        [".toml", ".yaml", ".yml"]
+            .iter()
+            .any(|it| word.ends_with(it))
+    };
+    for path in words
+        .iter()
+        .filter(is_subject)
+        .filter(|it| Path::new(it).is_file())
+    {
+        secrets::note_file(&fs::read_to_string(path).unwrap_or_default());
     }
 
     // A campaign has two dashes in front of its command too.

@@ -42,7 +42,7 @@ pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
     let exit = print(error);
     if format == MessageFormat::Json && exit != Exit::Valid {
         let text = match error.downcast_ref::<clap::Error>() {
-            Some(error) => secrets::hide_in_source(&error.to_string()),
+            Some(error) => without_secrets(error),
             None => secrets::hide(&format!("{error:#}")).into_owned(),
         };
         let text = text.trim_start_matches("error: ").trim_end();
@@ -55,6 +55,11 @@ pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
     exit
 }
 
+fn without_secrets(error: &clap::Error) -> String {
+    let arguments = std::env::args_os().map(|it| it.to_string_lossy().into_owned());
+    secrets::hide_arguments(&error.render().to_string(), &Vec::from_iter(arguments))
+}
+
 fn print(error: &anyhow::Error) -> Exit {
     if let Some(arguments) = error.downcast_ref::<clap::Error>() {
         // There is nowhere to report that standard error is closed.
@@ -65,7 +70,7 @@ fn print(error: &anyhow::Error) -> Exit {
 
         // An argument that was not understood may be a secret. Styles would split it from its name.
         let plain = arguments.render().to_string();
-        match secrets::hide_in_source(&plain) {
+        match without_secrets(arguments) {
             hidden if hidden == plain => drop(arguments.print()),
             hidden => note(&hidden),
         }

@@ -222,7 +222,7 @@ pub(crate) fn publish(
         None => ending.junit_xml(report),
     };
     if let Some(file) = &args.junit {
-        kept(outputs::write(file, outputs::JUNIT, &junit));
+        outputs::warn_unless_written(outputs::write(file, outputs::JUNIT, &junit));
     }
     if args.message_format == MessageFormat::Json {
         lines.iter().for_each(|line| print(line));

@@ -376,9 +376,17 @@ mod tests {
     fn the_runs_of_tests_are_listed() {
         let root = tempfile::tempdir().unwrap();
         let test = root.path().join("test");
-        fs::create_dir_all(test.join("1")).unwrap();
-        fs::write(test.join("1/run.json"), "{}").unwrap();
-        std::os::unix::fs::symlink("1", test.join("latest")).unwrap();
-        assert!(list(root.path()).contains("href=\"test/1/index.html"));
+        let run = tribunal_report::directory::run_directory(&test, "a").unwrap();
+        let link = format!(
+            "href=\"test/{}/index.html",
+            run.file_name().unwrap().display()
+        );
+        drop(tribunal_report::folder::RunFolder::at(
+            &test,
+            run,
+            &[],
+            Default::default(),
+        ));
+        assert!(list(root.path()).contains(&link));
     }
 }

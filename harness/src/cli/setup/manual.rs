@@ -84,7 +84,7 @@ pub(crate) fn run(args: &Args, program: Command) -> anyhow::Result<Exit> {
         .and_then(Path::to_str)
         .filter(is_page);
     match (args.print.as_deref().or(page), &args.directory) {
-        (Some(name), _) => terminal::print(find(&documents, name)?.text.trim_end()),
+        (Some(name), _) => terminal::print_verbatim(find(&documents, name)?.text.trim_end()),
         (None, Some(folder)) => write_man_pages(folder, program)?,
         (None, None) => terminal::print(&contents(&documents)),
     }

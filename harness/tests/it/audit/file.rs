@@ -111,7 +111,12 @@ fn nodes_may_have_addresses_of_their_own() {
         format!(r#"command = ["sh", "-c", "getent hosts n3 && {users} && exec \"$@\"", "sh", "#);
     let tried = apart.replacen("command = [", &tries, 1);
     let tried = tried + &schedule("partition", "of = 'n2'", &[300], 300);
-    let ended = audit_until_decided(&place, &tried, "--network namespaces --time-limit 1").with(0);
+    let ended = audit_until_decided(
+        &place,
+        &tried,
+        "--real-time --network namespaces --time-limit 1",
+    )
+    .with(0);
     let parts = ["✓ VALID  linearizable", "3 nodes in network namespaces"];
     says(&ended.injected("partition").out, &parts);
 }

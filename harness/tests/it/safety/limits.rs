@@ -26,8 +26,9 @@ fn absurd_flags_are_refused() {
             "simulate",
             "keys clients jobs rate max-txn-length run-timeout",
         ),
+        ("campaign run night", "jobs shards"),
         ("generate", "keys clients"),
-        ("explore raft", "jobs budget"),
+        ("explore raft", "jobs budget deep-states"),
     ] {
         for flag in flags.split(' ') {
             let ended = run_limited(&place, CAPS, &format!("{command} --{flag} 4000000000"));

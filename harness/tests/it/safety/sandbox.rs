@@ -66,6 +66,44 @@ fn a_node_cannot_write_outside_its_folder() {
     }
 }
 
+#[needs(shell, ptrace, python3)]
+#[test]
+fn a_refused_call_does_not_excuse_a_write_outside() {
+    let outside = tempfile::tempdir_in("/var/tmp").unwrap();
+    let path = outside.path().join("mine");
+    for write in [
+        "socket.socket(socket.AF_UNIX).bind(path)",
+        "os.symlink('a', path)",
+    ] {
+        let script = format!(
+            "import ctypes, os, socket\npath = {path:?}\nctypes.CDLL(None).syscall(425, 0, 0)\n{write}"
+        );
+        let place = Place::with("probe.py", script);
+
+        let ended = audit(&place, &after("python3 {here}/probe.py"), FLAGS).with(69);
+        says(
+            &ended.err,
+            &[path.to_str().unwrap(), "Keep its files in {data}"],
+        );
+        assert!(path.symlink_metadata().is_err());
+    }
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn a_full_disk_is_no_reason_for_real_time() {
+    let place = Place::with("subject.toml", file("", ""));
+    let ended = super::run_limited(
+        &place,
+        "ulimit -f 1",
+        &format!("audit subject.toml {FLAGS}"),
+    );
+    assert!(
+        ended.code != Some(0) && !ended.err.contains("switching"),
+        "{ended:?}"
+    );
+}
+
 #[needs(shell, ptrace)]
 #[test]
 fn a_node_that_fails_for_its_own_reasons_stays_in_virtual_time() {

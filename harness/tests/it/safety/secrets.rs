@@ -207,6 +207,35 @@ fn the_arguments_of_a_maelstrom_program() {
     investigate(&watched, &[], &audit, &[("TRIBUNAL_SECRET_PASSWORD", MARK)]);
 }
 
+#[needs(shell, ptrace)]
+#[test]
+fn a_parameter_that_the_subject_uses_as_a_password() {
+    let watched = Watched::new();
+    let subject = subject("login = ''", "$PASSWORD")
+        .replace("[node]", "[node]\nenvironment.PASSWORD = '{login}'");
+    watched.0.write("subject.toml", &subject);
+
+    watched
+        .run(&format!("audit subject.toml {ONE_RUN} --set login={MARK}"))
+        .with(1);
+    watched.run("keep").with(0);
+    for run in ["", "tribunal-regressions.txt"] {
+        watched
+            .run(&format!("replay {run} --set login={MARK}"))
+            .with(1);
+    }
+
+    watched.0.write(
+        "subject.toml",
+        subject.replace("sh {here}/check.sh", "true")
+            + "\n[setup]\ncommand = ['false', '-a', '{login}']",
+    );
+    let ended = watched
+        .run("audit subject.toml --regressions off --set login=changeme")
+        .with(69);
+    ended.says("`false -a ***` failed");
+}
+
 #[test]
 fn errors_quote_no_secret() {
     let watched = Watched::new();

@@ -69,7 +69,7 @@ fn find_file(call: &Call, path: Vec<u8>) -> Result<Address, Errno> {
     Ok(Address::File { path, file })
 }
 
-fn read(socket: &Socket, at: Ptr, length: u32) -> Result<Option<Address>, Errno> {
+pub(super) fn read(socket: &Socket, at: Ptr, length: u32) -> Result<Option<Address>, Errno> {
     if !(2..=128).contains(&length) {
         return Err(Errno::EINVAL);
     }

@@ -1,14 +1,17 @@
 //! Sockets: TCP and UDP over IPv4 and IPv6, Unix sockets, and netlink for the list of devices.
 
+use std::ffi::OsStr;
 use std::os::fd::RawFd;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use super::addresses::{destination, encode, new_name, write_address};
+use super::addresses::{destination, encode, new_name, read, write_address};
 use super::{Call, CallResult, Reply, check_flags};
 use crate::abi::SockaddrNl;
-use crate::kernel::{Link, ObjectId, Socket};
+use crate::kernel::{Address, Link, ObjectId, Socket};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
@@ -99,7 +102,16 @@ pub(super) fn bind(
 ) -> CallResult {
     let id = socket_of(supervisor, call, descriptor)?;
     let socket = supervisor.kernel.socket(id)?;
-    let name = new_name(call, socket, address, length)?;
+    let name = match new_name(call, socket, address, length) {
+        Err(Errno::EROFS) => {
+            if let Ok(Some(Address::File { path, .. })) = read(socket, address, length) {
+                supervisor.note_write(call, Path::new(OsStr::from_bytes(&path)));
+            }
+            return Err(Errno::EROFS);
+        }
+        name => name?,
+    };
+    let socket = supervisor.kernel.socket(id)?;
     if socket.domain == libc::AF_NETLINK && address.cast::<SockaddrNl>().read()?.groups != 0 {
         return Err(supervisor.refuse(call, "netlink groups", Errno::EPERM));
     }

@@ -11,6 +11,7 @@ use super::service::{Read, only_known, text};
 use super::variables::Variables;
 use super::yaml::{self, MergeTag, Value, Yaml};
 use super::{OURS, plain};
+use crate::config::limits::read_file;
 
 /// The most files that are read, and the longest chain of `include` or `extends`.
 const FILES_MAX: usize = 256;
@@ -94,7 +95,7 @@ impl Files {
             )));
         }
         let path = self.path(name, "path")?;
-        let text = fs::read_to_string(&path)
+        let text = read_file(&path)
             .map_err(|error| name.wrong(format!("cannot read {}: {error}", path.display())))?;
         let mut top = self.parse(&text, &path, folder.unwrap_or(folder_of(&path)))?;
         self.fill(&mut top, variables)?;

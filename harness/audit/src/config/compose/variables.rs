@@ -1,11 +1,11 @@
 //! Interpolates variables, as in `${TAG:-latest}`, and reads the files that define them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::yaml::{Value, Yaml};
 use crate::config::error::ConfigError;
+use crate::config::limits::read_file;
 use crate::output::shown;
 
 /// The most variables within each other, and the most bytes that all of them may expand to.
@@ -185,8 +185,8 @@ impl Variables {
 
     /// Reads a file of variables. If it `is_raw`, quotes and `$` have no meaning.
     pub(super) fn read(&mut self, path: &Path, is_raw: bool) -> Result<Vec<Assignment>, String> {
-        let text = fs::read_to_string(path)
-            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        let text =
+            read_file(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
         tribunal_engine::util::secrets::note_file(&text);
         let text = super::plain(&text);
         self.assignments(&text, is_raw).map_err(|(rest, why)| {

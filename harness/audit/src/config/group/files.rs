@@ -1,9 +1,9 @@
 //! Reads the files that a node finds in its folder: `files` are templates, and `links` lead to the project.
 
-use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use crate::config::error::{ConfigError, Text, ensure, wrong};
+use crate::config::limits::read_file;
 use crate::config::tables::NodeTable;
 use crate::config::tables::node::FileSource;
 
@@ -48,13 +48,14 @@ impl NodeTable {
                     ensure(!beside(here, text).is_file(), name, why)?;
                     text.clone()
                 }
-                FileSource::Path { template } => fs::read_to_string(beside(here, template))
-                    .map_err(|error| {
+                FileSource::Path { template } => {
+                    read_file(beside(here, template)).map_err(|error| {
                         wrong(
                             name,
                             format!("cannot read the template `{template}`: {error}"),
                         )
-                    })?,
+                    })?
+                }
             };
             files.push(NodeFile {
                 name: name.clone(),

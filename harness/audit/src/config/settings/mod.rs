@@ -168,6 +168,9 @@ impl Settings {
         }
         let settings = Self::from_tables(path, here, tables, composed)
             .map_err(|error| source.located(path, error))?;
+        for (name, value) in &settings.parameters {
+            secrets::note_value(name.get_ref(), value);
+        }
         Ok(Self { source, ..settings })
     }
 

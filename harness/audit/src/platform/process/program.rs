@@ -55,6 +55,11 @@ pub(crate) struct Inside {
 }
 
 impl ProgramStart {
+    /// Returns the command for a message, without the secrets that were filled into it.
+    pub(crate) fn shown_command(&self) -> String {
+        tribunal_engine::util::secrets::hide_in_filled(&self.command.join(" "))
+    }
+
     /// Lets the program survive the signals that a scheduler sends to all processes of a job, so that it can clean up.
     pub(crate) fn ignoring_termination(mut self) -> Self {
         let shell = ["sh", "-c", r#"trap '' HUP INT TERM; exec "$@""#, "sh"];
@@ -210,7 +215,7 @@ impl ProgramStart {
     /// Runs the program to its end. It must succeed, and in time.
     pub(crate) fn run(&self, timeout: Duration) -> Result<(), String> {
         let ended = self.spawn(None)?.ended_within(timeout);
-        let (words, timeout_ms) = (self.command.join(" "), timeout.as_millis());
+        let (words, timeout_ms) = (self.shown_command(), timeout.as_millis());
         match ended {
             Some(status) if status.success() => Ok(()),
             Some(status) => Err(format!("`{words}` failed ({status})")),

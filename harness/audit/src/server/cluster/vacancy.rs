@@ -8,6 +8,7 @@ use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
 
 use regex_lite::Regex;
+use tribunal_engine::judge::evidence::Omission;
 use tribunal_histories::NodeId;
 
 use super::context::RunContext;
@@ -51,6 +52,21 @@ pub(super) fn check(run: &RunContext) -> Result<(), String> {
         );
     }
 
+    // Only the user can decide that a node may use a real server.
+    if run
+        .plan
+        .omissions
+        .iter()
+        .any(|it| matches!(it, Omission::RealTime { .. }))
+    {
+        let texts = NodeId::all(run.plan.nodes).flat_map(|it| run.vars(None).given_to_node(it));
+        places.extend(
+            texts
+                .flat_map(|it| in_text(&it))
+                .filter(|it| !it.starts_with('/')),
+        );
+    }
+
     // The audit's own proxies listen already.
     let proxies = addresses
         .proxy_ports
@@ -66,8 +82,8 @@ pub(super) fn check(run: &RunContext) -> Result<(), String> {
 
     match places.iter().find(|it| is_taken(it)) {
         Some(place) => Err(format!(
-            "something already answers at {place}, so the clients would change a server that is not part of the audit; \
-             stop it, or take the address from {{host}} and {{port}}"
+            "something already answers at {place}, so the programs would change a server that is not part of the audit; \
+             stop it, or take the address from {{host}} and {{port}}. A node may use such a server with `--real-time`."
         )),
         None => Ok(()),
     }
@@ -84,7 +100,7 @@ fn is_taken(place: &str) -> bool {
 
 /// Finds `HOST:PORT`, `--port PORT` and the paths of sockets in the arguments of a client.
 fn in_text(text: &str) -> Vec<String> {
-    let pattern = r"(?i)(\[[0-9a-f:]+\]|\d+(?:\.\d+){3}|[a-z][a-z0-9.-]*)?:(\d{2,5})\b|(?:port|\s-p)[ =]*(\d{2,5})\b|\s(\d{4,5})(?:\s|$)|(/[\w./-]+\.(?:sock|socket))\b";
+    let pattern = r"(?i)(\[[0-9a-f:]+\]|\d+(?:\.\d+){3}|[a-z][a-z0-9.-]*)?:(\d{2,5})\b|(?:port|\s-p)[ =]*(\d{2,5})\b|(?:^|\s)[^\s-]\S*\s(\d{4,5})(?:\s|$)|(/[\w./-]+\.(?:sock|socket))\b";
     let regex = Regex::new(pattern).expect("it is valid");
 
     let places = regex.captures_iter(text).filter_map(|found| {
@@ -142,7 +158,7 @@ mod tests {
         ] {
             assert_eq!(in_text(text), [place], "{text}");
         }
-        assert_eq!(in_text("python3 client.py --retries 10"), [""; 0]);
+        assert_eq!(in_text("python3 client.py --timeout-ms 5000"), [""; 0]);
     }
 
     #[test]

@@ -96,7 +96,7 @@ impl Order {
             }
         };
 
-        let command = self.start.command.join(" ");
+        let command = self.start.shown_command();
         match program.child.try_wait().ok().flatten() {
             Some(status) if status.success() => Ok(true),
             Some(_) if self.is_disturbed && may_wait => {

@@ -17,6 +17,7 @@ mod tests;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
@@ -48,6 +49,8 @@ struct Secrets {
     /// The concealed values, by their variables.
     concealed: BTreeMap<String, String>,
     environment: BTreeMap<String, String>,
+    /// The parameters with ordinary names that are known to be secrets.
+    names: BTreeSet<String>,
     /// The texts that [`hide`] replaces.
     seen: BTreeSet<String>,
     /// All values, however short.
@@ -61,15 +64,6 @@ fn secrets() -> MutexGuard<'static, Secrets> {
         Mutex::new(Secrets::with_environment(variables.collect()))
     });
     SECRETS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Finds the secrets in the value of a parameter or a variable.
-fn in_value<'a>(name: &str, value: &'a str) -> Vec<Found<'a>> {
-    if is_secret_name(name) && is_secret_value(value) && !is_concealed(value) {
-        let place = 0..value.len();
-        return vec![Found { name: None, place }];
-    }
-    scan::all(value, Syntax::Word)
 }
 
 /// Replaces secrets by what a function returns for their names and values.
@@ -90,17 +84,23 @@ fn replace<'a>(
     }
 }
 
-/// Lists the variables that a text refers to, each with the position of its `$`.
-fn references(text: &str) -> impl Iterator<Item = (usize, &str)> {
+/// Lists the variables that a text refers to as `$NAME` or `${NAME}`, each with its place.
+fn references(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
     text.match_indices('$').filter_map(|(at, _)| {
         let is_in_name = |it: char| it.is_ascii_uppercase() || it.is_ascii_digit() || it == '_';
-        let variable = text[at + 1..].split(|it| !is_in_name(it)).next()?;
-        variable.starts_with(PREFIX).then_some((at, variable))
+        let (rest, braces) = text[at + 1..]
+            .strip_prefix('{')
+            .map_or((&text[at + 1..], 0), |it| (it, 2));
+        let variable = rest.split(|it| !is_in_name(it)).next()?;
+
+        let is_closed = braces == 0 || rest[variable.len()..].starts_with('}');
+        (variable.starts_with(PREFIX) && is_closed)
+            .then_some((at..at + 1 + variable.len() + braces, variable))
     })
 }
 
 fn is_reference(text: &str) -> bool {
-    references(text).any(|(at, variable)| at == 0 && variable.len() + 1 == text.len())
+    references(text).any(|(place, _)| place == (0..text.len()))
 }
 
 /// Returns the variable for a secret with this name: `TRIBUNAL_SECRET_API_KEY` for `--api-key`.
@@ -122,8 +122,18 @@ impl Secrets {
         }
     }
 
+    /// Finds the secrets in the value of a parameter or a variable.
+    fn in_value<'a>(&self, name: &str, value: &'a str) -> Vec<Found<'a>> {
+        let has_secret_name = is_secret_name(name) || self.names.contains(name);
+        if has_secret_name && is_secret_value(value) && !is_concealed(value) {
+            let place = 0..value.len();
+            return vec![Found { name: None, place }];
+        }
+        scan::all(value, Syntax::Word)
+    }
+
     fn note_value(&mut self, name: &str, value: &str) {
-        for found in in_value(name, value) {
+        for found in self.in_value(name, value) {
             self.note(&value[found.place]);
         }
     }
@@ -181,11 +191,12 @@ impl Secrets {
     }
 
     fn conceal(&mut self, name: &str, value: &str) -> String {
+        let found = self.in_value(name, value);
         let reference = |inner: Option<&str>, secret: &str| {
             let name = Some(name).filter(|it| !it.is_empty()).or(inner);
             self.reference(name.unwrap_or("password"), secret)
         };
-        replace(value, in_value(name, value), reference).into_owned()
+        replace(value, found, reference).into_owned()
     }
 
     /// Returns the value of a reference. That of `TRIBUNAL_SECRET_DB_URL` may also be in `DB_URL`.
@@ -194,7 +205,7 @@ impl Secrets {
             let (name, value) = self
                 .environment
                 .get_key_value(variable.strip_prefix(PREFIX)?)?;
-            Some(value[in_value(name, value).into_iter().next()?.place].to_owned())
+            Some(value[self.in_value(name, value).into_iter().next()?.place].to_owned())
         };
         let value = self
             .concealed
@@ -210,10 +221,10 @@ impl Secrets {
 
     fn reveal(&self, text: &str) -> Result<String, Missing> {
         let (mut revealed, mut done) = (String::new(), 0);
-        for (at, variable) in references(text) {
-            revealed += &text[done..at];
+        for (place, variable) in references(text) {
+            revealed += &text[done..place.start];
             revealed += &self.value_of(variable)?;
-            done = at + 1 + variable.len();
+            done = place.end;
         }
         Ok(revealed + &text[done..])
     }
@@ -306,12 +317,29 @@ pub fn variables() -> BTreeMap<String, String> {
 
 /// Returns whether a parameter or a variable has a secret.
 pub fn has_secret(name: &str, value: &str) -> bool {
-    !in_value(name, value).is_empty()
+    !secrets().in_value(name, value).is_empty()
 }
 
-/// Has the secrets in the text of a file [hidden](hide) from now on.
+/// Has the secrets in a parameter [hidden](hide) from now on.
+pub fn note_value(name: &str, value: &str) {
+    secrets().note_value(name, value);
+}
+
+/// Treats a parameter as a secret from now on, if a stored command has concealed all of its value. Returns whether that
+/// is news.
+pub fn note_stored(name: &str, stored: &str) -> bool {
+    stored.contains(&format!("{name}=${}", variable_for(name)))
+        && secrets().names.insert(name.to_owned())
+}
+
+/// Has the secrets in the text of a file [hidden](hide) from now on, and the parameters that stand for secrets there.
 pub fn note_file(text: &str) {
     let mut secrets = secrets();
+    secrets.names.extend(
+        scan::secret_placeholders(text)
+            .into_iter()
+            .map(str::to_owned),
+    );
     for found in scan::all(text, Syntax::Lines) {
         secrets.note(&text[found.place]);
     }
@@ -322,10 +350,29 @@ pub fn hide(text: &str) -> Cow<'_, str> {
     secrets().hide(text)
 }
 
-/// Like [`hide`], for a text that quotes a file or a command. It also hides the values that follow the names of secrets.
+/// Like [`hide`], for a text that quotes a file. It also hides the values that follow the names of secrets.
 pub fn hide_in_source(text: &str) -> String {
     let found = scan::all(text, Syntax::Lines);
     hide(&replace(text, found, |_, _| HIDDEN.to_owned())).into_owned()
+}
+
+/// Like [`hide`], for an error that quotes some of these arguments, in single quotes.
+pub fn hide_arguments(text: &str, arguments: &[String]) -> String {
+    let mut text = text.to_owned();
+    for (previous, word) in [""]
+        .into_iter()
+        .chain(arguments.iter().map(String::as_str))
+        .zip(arguments)
+    {
+        let (name, value) = word.split_once('=').unwrap_or((previous, word));
+        let hidden = hide_in_value(name, value);
+        if hidden != value && !value.starts_with('-') {
+            for before in ['\'', '=', ' '] {
+                text = text.replace(&format!("{before}{value}'"), &format!("{before}{hidden}'"));
+            }
+        }
+    }
+    hide(&text).into_owned()
 }
 
 /// Like [`hide_in_source`], for a text into which secrets were filled. It also hides those that are short.
@@ -340,5 +387,6 @@ pub fn hide_in_filled(text: &str) -> String {
 
 /// Returns the value of a parameter for a report.
 pub fn hide_in_value(name: &str, value: &str) -> String {
-    replace(value, in_value(name, value), |_, _| HIDDEN.to_owned()).into_owned()
+    let found = secrets().in_value(name, value);
+    replace(value, found, |_, _| HIDDEN.to_owned()).into_owned()
 }

@@ -31,8 +31,26 @@ const SECRET_ENDINGS: [&str; 18] = [
     "token",
 ];
 
-/// These count only as whole words, unlike in `monkey` or `bypass`.
-const SECRET_WORDS: [&str; 5] = ["auth", "key", "pass", "pw", "pwd"];
+/// Short forms, as in `dbpass`, and the ordinary words that end like them.
+const SHORT_ENDINGS: [&str; 3] = ["pass", "pw", "pwd"];
+const ORDINARY_WORDS: [&str; 4] = ["bypass", "compass", "multipass", "oldpwd"];
+
+/// These count only as whole words, unlike in `monkey`.
+const SECRET_WORDS: [&str; 2] = ["auth", "key"];
+
+/// The words that make a following `key` one of a store, as in `sort_key`.
+const KINDS_OF_KEYS: [&str; 10] = [
+    "cache",
+    "foreign",
+    "hash",
+    "lock",
+    "partition",
+    "per",
+    "primary",
+    "routing",
+    "shard",
+    "sort",
+];
 
 /// The last words of names that only say something about a secret, as in `password_file` and `key_count`.
 const PUBLIC_ENDINGS: [&str; 18] = [
@@ -83,13 +101,33 @@ fn words(name: &str) -> Vec<String> {
 
 pub(super) fn is_secret_name(name: &str) -> bool {
     let words = words(name);
-    let is_secret = |word: &String| {
-        SECRET_WORDS.contains(&&**word) || SECRET_ENDINGS.iter().any(|it| word.ends_with(it))
+    let previous = [""].into_iter().chain(words.iter().map(String::as_str));
+    let is_secret = |(previous, word): (&str, &String)| {
+        let mut endings = SECRET_ENDINGS.iter().chain(&SHORT_ENDINGS);
+        SECRET_WORDS.contains(&&**word) && !KINDS_OF_KEYS.contains(&previous)
+            || endings.any(|it| word.ends_with(it)) && !ORDINARY_WORDS.contains(&&**word)
     };
-    words.iter().any(is_secret)
+    previous.zip(&words).any(is_secret)
         && words
             .last()
             .is_none_or(|it| !PUBLIC_ENDINGS.contains(&&**it))
+}
+
+/// Lists the parameters and variables that a file puts where a secret belongs: `login` in `PASSWORD = "{login}"`.
+pub(super) fn secret_placeholders(text: &str) -> Vec<&str> {
+    // With each placeholder in the form of a plain value, the usual rules find it.
+    let plain = text.replace("${", "((").replace('{', "(").replace('}', ")");
+    let places = all(&plain, Syntax::Lines)
+        .into_iter()
+        .map(|it| &text[it.place]);
+    let names = places.filter_map(|it| {
+        it.trim_start_matches('$')
+            .strip_prefix('{')?
+            .strip_suffix('}')
+    });
+    names
+        .filter_map(|it| it.split([':', '?', '-']).next())
+        .collect()
 }
 
 /// Returns whether a value stands for another one, or is hidden already.
@@ -176,6 +214,9 @@ fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<
     } else if name == "key" {
         // Most keys in a subject file are those of a store.
         return None;
+    } else if let Some(rest) = after.strip_prefix('>').filter(|_| before.ends_with('<')) {
+        let value = rest.split('<').next()?;
+        return is_secret_value(value.trim()).then_some(1..1 + value.len());
     } else if let Some(rest) = spaced.strip_prefix(['=', ':']) {
         (rest.trim_start_matches(blanks), is_first)
     } else if name.starts_with('-') {
@@ -185,6 +226,9 @@ fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<
             Some(rest).filter(|it| it.len() < after.len() && !it.starts_with(['-', ']']))?,
             false,
         )
+    } else if name.eq_ignore_ascii_case("password") && after.starts_with(" '") {
+        // SQL's `WITH PASSWORD 'abcd'`.
+        (spaced, false)
     } else if is_first && after.starts_with(blanks) {
         // `requirepass abcd` in a server's configuration.
         let line = spaced.split('\n').next()?.trim_end();

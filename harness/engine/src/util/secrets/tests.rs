@@ -10,9 +10,8 @@ fn with_variables(variables: &[(&str, &str)]) -> Secrets {
 #[test]
 fn names_are_judged_by_their_words() {
     let secret = "password PGPASSWORD db_pass MYSQL_PWD apiKey API_KEY --api-key apikey key AWS_SECRET_ACCESS_KEY \
-                  secret_key_base authToken client-secret Authorization requirepass Password2";
-    let ordinary =
-        "keys key_count max_tokens token_ttl password_file monkey bypass author keyspace upstream";
+                  secret_key_base authToken client-secret Authorization requirepass Password2 dbpass DBPW";
+    let ordinary = "keys key_count max_tokens token_ttl password_file monkey bypass author keyspace upstream sort_key OLDPWD";
 
     for name in secret.split_whitespace() {
         assert!(is_secret_name(name), "{name}");
@@ -49,6 +48,12 @@ fn a_concealed_value_is_revealed_unchanged() {
             "Server=db;Pwd=$UP;User=u",
         ),
         ("up", "u:abcd@tcp(db:1)/shop", "u:$UP@tcp(db:1)/shop"),
+        (
+            "up",
+            "<a><password>abcd</password></a>",
+            "<a><password>$UP</password></a>",
+        ),
+        ("up", "WITH PASSWORD 'ab cd'", "WITH PASSWORD '$UP'"),
         ("up", "-v --token abcd -q", "-v --token $UP -q"),
         (
             "up",
@@ -99,6 +104,9 @@ fn a_later_process_takes_the_value_from_its_environment() {
         let revealed = with_variables(&[variable]).reveal(stored);
         assert_eq!(revealed.unwrap(), "a://u:abcd@h");
     }
+
+    let braced = with_variables(&[("TRIBUNAL_SECRET_A", "b")]).reveal("a${TRIBUNAL_SECRET_A}C");
+    assert_eq!(braced.unwrap(), "abC");
 
     let missing = with_variables(&[]).reveal(stored).unwrap_err();
     assert!(
@@ -155,6 +163,29 @@ abcd
     private_key = """***"""
       DB_PASSWORD: ***
     "#);
+}
+
+#[test]
+fn a_parameter_in_the_place_of_a_secret_is_one() {
+    let file = r#"
+environment.PASSWORD = "{login}"
+url = "mysql://{user}:{word}@{host}:{port}/shop"
+request = ["GET {key}"]
+  MYSQL_ROOT_PASSWORD: ${ROOT:-example}
+"#;
+    assert_eq!(scan::secret_placeholders(file), ["login", "word", "ROOT"]);
+}
+
+#[test]
+fn an_error_loses_only_the_secrets_that_it_quotes() {
+    let arguments = ["--key", "3", "--set", "password", "abcd", "token=efgh"].map(str::to_owned);
+    assert_eq!(
+        hide_arguments(
+            "'--key' found, 'abcd' found; try '--set token=efgh'",
+            &arguments
+        ),
+        "'--key' found, '***' found; try '--set token=***'"
+    );
 }
 
 proptest::proptest! {

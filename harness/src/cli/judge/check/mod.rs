@@ -26,6 +26,7 @@ use std::path::Path;
 use maud::html;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::conclude::verdict::Status;
+use tribunal_histories::file::{self, Draft};
 use tribunal_histories::protocol_events::Protocol;
 use tribunal_histories::{EqualTimes, History, Process};
 use tribunal_report::directory::kept;
@@ -82,6 +83,15 @@ pub(crate) fn repeat(
 }
 
 fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+    // A long check must not end without the evidence that it was made for.
+    if let Some(path) = args
+        .evidence
+        .as_deref()
+        .filter(|it| *it != "-" && !file::is_stream(it))
+    {
+        Draft::new(path).map_err(Failure::cannot("write", path))?;
+    }
+
     if let Ok(protocol) = args.model.parse() {
         return events::run(protocol, args, resolved);
     }
@@ -211,9 +221,11 @@ impl Checker<'_> {
         let is_small = checked.loaded.history.len() <= DRAWN_EVENTS_MAX;
         let has_statistics = is_small || args.report.verbose || args.report.junit.is_some();
         let mut report = report::of_file(path, outcome, args, has_statistics);
-        report
-            .links
-            .extend(kept(draw(args, path, checked)).into_iter().flatten());
+        report.links.extend(
+            outputs::warn_unless_written(draw(args, path, checked))
+                .into_iter()
+                .flatten(),
+        );
         self.store(path, &mut report, is_small);
         report
     }
@@ -287,7 +299,7 @@ impl Checker<'_> {
         if is_shown {
             show(&args.report, &report);
         }
-        kept(write_evidence(args, &self.evidence_lines));
+        outputs::warn_unless_written(write_evidence(args, &self.evidence_lines));
         if args.report.message_format == MessageFormat::Json && !args.follow {
             print(&json::summary(ended, exit));
         }

@@ -157,7 +157,7 @@ struct ShardArgs {
     /// A new directory for the plan, which all machines can access
     directory: PathBuf,
     /// Number of shards
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=numbers::SHARDS_MAX as i64))]
     shards: u32,
     /// Run the command with each of these values of a flag. Repeat it for all combinations of several flags
     #[arg(long, value_name = "FLAG=A,B", value_parser = plan::dimension)]

@@ -4,13 +4,19 @@ use tribunal_histories::SortedSet;
 
 pub(super) type Numbers = SortedSet<usize>;
 
+pub(super) const SHARDS_MAX: usize = 100_000;
+
 pub(super) fn numbers(text: &str) -> Result<Numbers, String> {
     let mut numbers = Numbers::new();
     for part in text.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         let number = |text: &str| {
-            let number = text.trim().parse::<usize>();
-            number.map_err(|_| format!("`{part}` is not a shard number or a range such as 17-19"))
+            let number = text.trim().parse().ok().filter(|it| *it < SHARDS_MAX);
+            number.ok_or_else(|| {
+                format!(
+                    "`{part}` is not a shard number below {SHARDS_MAX} or a range such as 17-19"
+                )
+            })
         };
         numbers.extend(number(first)?..=number(last)?);
     }

@@ -4,6 +4,7 @@
 //! has opened. If either changes, `campaign run` repeats the shard.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,15 @@ pub(super) struct Programs(BTreeMap<PathBuf, Digest>);
 /// The extensions of programs that load the others in their folder.
 const SCRIPTS: [&str; 8] = ["cjs", "class", "js", "mjs", "pl", "py", "rb", "sh"];
 
+const SCRIPT_BYTES_MAX: u64 = 1 << 20;
+
+fn is_of_system(path: &Path) -> bool {
+    let folders = [
+        "/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sbin", "/sys", "/usr",
+    ];
+    folders.iter().any(|it| path.starts_with(it)) && !path.starts_with("/usr/local")
+}
+
 fn in_project(path: &Path) -> PathBuf {
     let here = std::env::current_dir().unwrap_or_default();
     path.strip_prefix(here).unwrap_or(path).to_owned()
@@ -36,18 +46,58 @@ fn find(word: &str, folder: &Path, is_program: bool) -> Option<PathBuf> {
     folders.map(|it| it.join(word)).find(|it| it.is_file())
 }
 
-/// Lists the files that commands name, also within a script for a shell.
+/// Splits a line of a script or an argument into the parts that may be paths.
+fn parts(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|it: char| it.is_whitespace() || "=:;'\"()}`".contains(it))
+}
+
+/// Lists the files that a start script may run. `$(dirname "$0")/build/server` is looked for beside the script.
+fn started_by(script: &Path) -> Vec<PathBuf> {
+    let is_small = script
+        .metadata()
+        .is_ok_and(|it| it.len() <= SCRIPT_BYTES_MAX);
+    let text = is_small
+        .then(|| std::fs::read_to_string(script).ok())
+        .flatten();
+    let text = text.filter(|it| it.starts_with("#!") || script.extension() == Some("sh".as_ref()));
+    let folder = script.parent().unwrap_or(Path::new(""));
+
+    let found = parts(text.as_deref().unwrap_or_default()).filter_map(|part| {
+        let below = || find(part.split_once('/')?.1, folder, false);
+        find(part, folder, true).or_else(below)
+    });
+    found.filter(|it| is_executable(it)).collect()
+}
+
+fn is_executable(path: &Path) -> bool {
+    path.metadata()
+        .is_ok_and(|it| it.permissions().mode() & 0o111 != 0)
+}
+
+/// Lists the files that commands name, and those that their scripts start.
 fn named_by(commands: &[Vec<String>], folder: &Path) -> BTreeSet<PathBuf> {
-    let mut files = BTreeSet::new();
+    let mut pending = Vec::new();
     for command in commands {
-        files.extend(command.first().and_then(|it| find(it, folder, true)));
+        pending.extend(command.first().and_then(|it| find(it, folder, true)));
         for word in command.iter().skip(1) {
-            let parts = word.split(|it: char| it.is_whitespace() || "=:;'\"".contains(it));
-            files.extend(
-                parts
+            pending.extend(
+                parts(word)
                     .chain([&**word])
                     .filter_map(|it| find(it, folder, false)),
             );
+        }
+    }
+
+    let (mut files, mut seen) = (BTreeSet::new(), BTreeSet::new());
+    while let Some(path) = pending.pop() {
+        if seen.insert(path.canonicalize().ok()) {
+            // The scripts of the system start nothing that a user builds.
+            pending.extend(
+                started_by(&path)
+                    .into_iter()
+                    .filter(|_| !is_of_system(&path)),
+            );
+            files.insert(path);
         }
     }
 
@@ -104,7 +154,7 @@ impl Programs {
         }
     }
 
-    /// Adds the files of the project that the worlds in a folder have opened.
+    /// Adds the files that the worlds in a folder have opened, apart from those of the system.
     pub(super) fn add_opened(&mut self, folder: &Path) {
         if !folder.join(WORLD_FILE).is_file() {
             return subfolders(folder).iter().for_each(|it| self.add_opened(it));
@@ -112,7 +162,7 @@ impl Programs {
 
         let opened = opened_files(folder)
             .into_iter()
-            .filter(|it| in_project(it).is_relative());
+            .filter(|it| in_project(it).is_relative() || !is_of_system(it));
         self.add(opened.map(|it| source_of(&it).unwrap_or(it)));
     }
 
@@ -148,6 +198,25 @@ mod tests {
         let named = named_by(&[command.map(str::to_owned).into()], folder.path());
         let names = BTreeSet::from_iter(named.iter().filter_map(|it| it.file_name()?.to_str()));
         assert_eq!(names, ["a.conf", "client.py", "module.py", "server"].into());
+    }
+
+    #[test]
+    fn a_start_script_names_its_program() {
+        let folder = tempfile::tempdir().unwrap();
+        let server = folder.path().join("build/server");
+        std::fs::create_dir(folder.path().join("build")).unwrap();
+        tribunal_histories::file::create(&server, b"#!").unwrap();
+        std::fs::write(
+            folder.path().join("run.sh"),
+            r#"exec "$(dirname "$0")/build/server" "$@""#,
+        )
+        .unwrap();
+
+        assert!(
+            named_by(&[vec!["./run.sh".to_owned()]], folder.path())
+                .iter()
+                .any(|it| it.ends_with("build/server"))
+        );
     }
 
     #[test]

@@ -144,6 +144,7 @@ pub(crate) struct Args {
     /// Also search around this many states that guided simulation, or random runs of a program, reach [default: 0 with
     /// bounds; otherwise 100, or for a program a share of the time]
     #[arg(long, value_name = "N", conflicts_with_all = ["all_searches", "serve", "shard"])]
+    #[arg(value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
     pub(super) deep_states: Option<usize>,
 
     /// State-space reductions: `all`, `none`, a list of nodes, absorb, moot, inert and history, or `-NAME` for all

@@ -37,27 +37,18 @@ fn a_correct_store_passes_and_keeps_only_its_own_objects() {
 fn a_subject_can_define_its_own_workload() {
     let store = ObjectStore::start(Behaviour::IgnoresIfMatch);
     let subject = format!(
-        r#"nodes = 1
-           node.command = ["sleep", "99"]
-           health.command = ["true"]
-           client = {{ url = "{}", workloads = ["plain"] }}
+        r#"client = {{ url = "{}", workloads = ["plain"] }}
            workload.plain = {{ mix = [{{ f = "write", numbered = true }}, {{ f = "read" }}], model = "register" }}"#,
-        store.url("app:secret")
+        store.url("app")
     );
     let place = Place::with("s.toml", &subject);
 
-    audit(
-        &place,
-        "s.toml --real-time --faults none --ops 50 --time-limit 10m",
-    )
-    .with(0);
-    assert!(
-        store
-            .objects
-            .lock()
-            .unwrap()
-            .contains_key("tribunal_run/plain")
-    );
+    let mut command = place.command("audit s.toml --ops 50 --time-limit 10m");
+    let output = command
+        .env("AWS_SECRET_ACCESS_KEY", "secret")
+        .env("AWS_ACCESS_KEY_ID", "app")
+        .output();
+    Ended::from(output.unwrap()).with(0).says("workload plain");
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn mistakes_are_refused_before_anything_connects() {
             "-w queue",
             "no reads for a replica",
         ),
-        ("client.password = 'secret'", "", "password = ***"),
+        ("client.password = 'secret'", "", "password = '***'"),
         ("sql.commit = ''", "", "empty statement"),
         (
             "sql.begin = 'BEGIN'",

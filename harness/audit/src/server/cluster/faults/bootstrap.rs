@@ -222,7 +222,7 @@ impl Bootstrap {
             _ if now >= *deadline => {
                 return Err(format!(
                     "`{}` did not succeed within {} ms",
-                    start.command.join(" "),
+                    start.shown_command(),
                     table.timeout_ms
                 ));
             }

@@ -133,7 +133,7 @@ fn publish(
     };
     let exit = publisher.finish(report, exit);
 
-    kept(super::write_evidence(args, &[line]));
+    outputs::warn_unless_written(super::write_evidence(args, &[line]));
     Ok(exit)
 }
 
