@@ -14,7 +14,6 @@ use super::error_code::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
 use super::exact::canonical;
 use super::message::{Endpoint, Message};
 use super::service_name::ServiceName;
-use super::setup::Edition;
 
 /// The fields of a reply, each with its JSON.
 type Fields = Vec<(&'static str, String)>;
@@ -36,17 +35,14 @@ pub(super) struct Services {
 }
 
 impl Services {
-    pub(super) fn new(seed: u64, edition: Edition) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         Self {
             seed,
             asked: 0,
             lin_kv: State::new(),
-            next_timestamp: u64::from(edition < Edition::Third),
-            lww_kv: LwwKv {
-                edition,
-                ..LwwKv::default()
-            },
-            seq_kv: SeqKv::new(edition),
+            next_timestamp: 0,
+            lww_kv: LwwKv::default(),
+            seq_kv: SeqKv::new(),
         }
     }
 
@@ -200,9 +196,6 @@ const MERGE_PPM: u32 = 500_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct LwwKv {
     replicas: [Replica; REPLICAS],
-    /// The number of requests so far.
-    asked: u64,
-    edition: Edition,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -222,7 +215,6 @@ impl LwwKv {
     }
 
     fn answer(&mut self, request: &Request<'_>, choice: usize) -> Answer {
-        self.asked += 1;
         if choice == 0 {
             (1..REPLICAS).for_each(|other| self.pull(0, other));
         }
@@ -234,11 +226,6 @@ impl LwwKv {
         }
 
         let replica = &mut self.replicas[asked];
-        if self.edition < Edition::Third {
-            // All replicas share one clock, so the latest write has the highest timestamp.
-            replica.clock = self.asked;
-        }
-
         let key = request.field("key");
         let (answer, change) = request.effect(replica.values.get(key).map(|(_, value)| value));
         if let Some(value) = change {
@@ -278,16 +265,14 @@ struct SeqKv {
     first: u64,
     /// For each client, the number of the newest state that it has seen.
     seen: BTreeMap<Endpoint, u64>,
-    edition: Edition,
 }
 
 impl SeqKv {
-    fn new(edition: Edition) -> Self {
+    fn new() -> Self {
         Self {
             states: VecDeque::from([Arc::default()]),
             first: 0,
             seen: BTreeMap::new(),
-            edition,
         }
     }
 
@@ -307,8 +292,7 @@ impl SeqKv {
         let place = usize::try_from(number - self.first).unwrap_or_default();
         let before = self.states[place].get(request.field("key"));
         let (answer, change) = request.effect(before);
-        let writes_the_past = self.edition > Edition::First;
-        if change.is_none() || writes_the_past && change.as_ref() == before {
+        if change.is_none() || change.as_ref() == before {
             *seen = number;
             return answer;
         }
@@ -338,16 +322,12 @@ mod tests {
     use super::*;
 
     /// Sends a service a request of a node, and returns the reply.
-    fn asked(
-        seed: u64,
-        edition: Edition,
-        service: ServiceName,
-    ) -> impl FnMut(u16, &dyn ToString) -> String {
+    fn asked(seed: u64, service: ServiceName) -> impl FnMut(u16, &dyn ToString) -> String {
         let members = Members {
             count: 5,
             from_zero: false,
         };
-        let mut services = Services::new(seed, edition);
+        let mut services = Services::new(seed);
         move |node, body| {
             let message = Message {
                 from: Endpoint::Node(members.node(NodeId(node))),
@@ -366,7 +346,7 @@ mod tests {
 
     #[test]
     fn a_linearizable_store_reads_writes_and_compares() {
-        let mut ask = asked(1, Edition::LATEST, ServiceName::LinKv);
+        let mut ask = asked(1, ServiceName::LinKv);
         // Missing fields are null, and numbers of any length are returned exactly.
         let exchanges = r#"
             {"type":"read","key":"x","msg_id":1} → {"code":20,"in_reply_to":1,"text":"key \"x\" does not exist","type":"error"}
@@ -391,8 +371,8 @@ mod tests {
 
     #[test]
     fn a_sequential_store_may_write_what_was_there_in_the_past() {
-        let is_lost = |seed: u64, edition: Edition| {
-            let mut ask = asked(seed, edition, ServiceName::SeqKv);
+        let is_lost = |seed: u64| {
+            let mut ask = asked(seed, ServiceName::SeqKv);
             let write = json!({"type": "write", "key": "x", "value": 1});
             let [to_2, to_3] =
                 [2, 3].map(|to| json!({"type": "cas", "key": "x", "from": 1, "to": to}));
@@ -402,15 +382,14 @@ mod tests {
             // The other node has seen the value 2. If it then finds 1, that 1 was written later.
             !(0..50).any(|_| ask(1, &to_3).contains("cas_ok"))
         };
-        let lost = (0..100).filter(|seed| is_lost(*seed, Edition::LATEST));
+        let lost = (0..100).filter(|seed| is_lost(*seed));
         let lost = lost.count();
         assert!((20..80).contains(&lost), "{lost}");
-        assert!((0..100).all(|seed| !is_lost(seed, Edition::First)));
     }
 
     #[test]
     fn a_sequential_store_may_be_behind_but_never_goes_back() {
-        let mut ask = asked(1, Edition::LATEST, ServiceName::SeqKv);
+        let mut ask = asked(1, ServiceName::SeqKv);
         let (mut last, mut is_behind) = (0, 0);
         for value in 1..=60 {
             ask(0, &json!({"type": "write", "key": "x", "value": value}));
@@ -431,8 +410,8 @@ mod tests {
     fn a_last_write_wins_store_forgets_writes_and_agrees_in_the_end() {
         // For each run: how many of 20 writes could be read at once, and the value on which all replicas agree in the
         // end.
-        let run = |seed: u64, edition: Edition| {
-            let mut ask = asked(seed, edition, ServiceName::LwwKv);
+        let run = |seed: u64| {
+            let mut ask = asked(seed, ServiceName::LwwKv);
             let read = json!({"type": "read", "key": "x"});
             let mut is_seen = |value: i64| {
                 ask(0, &json!({"type": "write", "key": "x", "value": value}));
@@ -443,19 +422,18 @@ mod tests {
             assert!(settled.iter().all(|reply| *reply == settled[0]));
             (seen, field(&settled[0], "value").as_i64().unwrap())
         };
+        let runs: Vec<_> = (0..100).map(run).collect();
+        let seen: usize = runs.iter().map(|(seen, _)| seen).sum();
+        assert!((100..1_900).contains(&seen), "{seen}");
+
         // In how many out of 100 seeds the latest write is lost.
-        for (edition, lost) in [(Edition::Second, 0..1), (Edition::LATEST, 10..90)] {
-            let runs: Vec<_> = (0..100).map(|seed| run(seed, edition)).collect();
-            let seen: usize = runs.iter().map(|(seen, _)| seen).sum();
-            assert!((100..1_900).contains(&seen), "{seen}");
-            let count = runs.iter().filter(|(_, agreed)| *agreed != 20).count();
-            assert!(lost.contains(&count), "{edition:?}: {count}");
-        }
+        let lost = runs.iter().filter(|(_, agreed)| *agreed != 20).count();
+        assert!((10..90).contains(&lost), "{lost}");
     }
 
     #[test]
     fn timestamps_only_grow() {
-        let mut ask = asked(1, Edition::LATEST, ServiceName::LinTso);
+        let mut ask = asked(1, ServiceName::LinTso);
         let given = [(); 5].map(|()| field(&ask(0, &json!({"type": "ts"})), "ts").as_i64());
         assert_eq!(given, [0, 1, 2, 3, 4].map(Some));
     }

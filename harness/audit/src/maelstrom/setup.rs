@@ -16,24 +16,18 @@ use super::solo::{Output, Pool};
 use super::topology::Topology;
 use crate::Time;
 
-/// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. A trace is
-/// replayed by the rules under which it was recorded.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
+/// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. The traces of
+/// earlier editions are replayed by the rules of the latest, and those of a later one are refused.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Edition {
-    /// A read that is answered with error 20 counts as having read that there is nothing. `seq-kv` always writes to its
-    /// latest state. Traces without an edition are of this one.
     #[default]
-    First,
-    /// As in Maelstrom, a read that is answered with an error has read nothing. `seq-kv` may apply a write to an old
-    /// state if it changes nothing there.
-    #[serde(alias = "determinismcheck")]
-    Second,
-    /// Each replica of `lww-kv` has its own clock, and the first timestamp of `lin-tso` is 0.
-    Third,
-    /// Nodes can report assertions.
+    #[serde(
+        alias = "first",
+        alias = "second",
+        alias = "determinismcheck",
+        alias = "third"
+    )]
     Fourth,
 }
 

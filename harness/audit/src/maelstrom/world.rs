@@ -109,7 +109,7 @@ impl MaelstromWorld {
             in_flight: BTreeMap::new(),
             numbered: 0,
             links: BTreeMap::new(),
-            services: Services::new(setup.seed, setup.config.edition),
+            services: Services::new(setup.seed),
             choice: 0,
             common_time: None,
             clients: vec![Client::default(); setup.config.concurrency],

@@ -404,7 +404,7 @@ impl Node for Member {
     fn boot(cx: &mut Context<'_, Self>) -> Self {
         let setup = &cx.config().shared().setup;
         if cx.me().index() == setup.config.nodes {
-            let services = Services::new(setup.seed, setup.config.edition);
+            let services = Services::new(setup.seed);
             return Self::Services(Box::new(services), VecDeque::new());
         }
 

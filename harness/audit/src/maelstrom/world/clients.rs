@@ -11,7 +11,7 @@ use super::super::error_code::{KEY_DOES_NOT_EXIST, meaning};
 use super::super::exact::exact;
 use super::super::members::Node;
 use super::super::message::{Endpoint, Message};
-use super::super::setup::{Edition, WorldSetup};
+use super::super::setup::WorldSetup;
 use super::super::violation::NodeProblem;
 use super::MaelstromWorld;
 
@@ -134,7 +134,7 @@ pub(in super::super) fn read_reply(
     call: &Call,
     message: &Message,
 ) -> Result<(Kind, Value), String> {
-    let (codec, edition) = (setup.codec, setup.config.edition);
+    let codec = setup.codec;
     let reply = exact(&message.body).map_err(|error| error.to_string())?;
     let request = (codec.request)(call);
     let kind = request["type"].as_str().unwrap_or_default();
@@ -150,10 +150,9 @@ pub(in super::super) fn read_reply(
     // A serializer that leaves out zeros writes a timeout without its code, which is 0.
     let code = reply["code"].as_i64().unwrap_or(-1);
     let (name, is_definite) = meaning(code);
-    let is_first = edition == Edition::First;
     let is_read = is_idempotent(codec, call);
     // A search has so few operations that a stale read usually finds no key at all.
-    if (is_first || setup.config.explored || call.function == FINAL_READ)
+    if (setup.config.explored || call.function == FINAL_READ)
         && is_read
         && code == KEY_DOES_NOT_EXIST
         && codec.name == "lin-kv"
@@ -162,7 +161,7 @@ pub(in super::super) fn read_reply(
     }
     let text = reply["text"].as_str().unwrap_or_default();
     let text = Value::text(format!("{code} {name} {text}").trim_end());
-    Ok(if is_definite || is_read && !is_first {
+    Ok(if is_definite || is_read {
         (Kind::Fail, text)
     } else {
         (Kind::Info, text)

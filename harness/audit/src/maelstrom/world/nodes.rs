@@ -11,7 +11,6 @@ use super::super::members::Node;
 use super::super::message::{BodyHeader, Endpoint, Envelope, HARNESS, Message};
 use super::super::process::{NodeProcess, START};
 use super::super::service;
-use super::super::setup::Edition;
 use super::super::violation::{NodeProblem, PROTOCOL};
 use super::assertions::Channel;
 use super::explored::ExploredNode;
@@ -85,17 +84,14 @@ impl MaelstromWorld {
     }
 
     pub(super) fn start(&mut self, node: Node) {
-        let mut variables = Vec::new();
-        if self.setup.config.edition >= Edition::Fourth {
+        let (channel, variables) =
             match Channel::create(&self.setup.folder.join(format!("{node}.sdk"))) {
-                Ok((channel, names)) => {
-                    (self.programs[node.index()].channel, variables) = (Some(channel), names)
-                }
+                Ok(created) => created,
                 Err(error) => {
                     return self.fail(format!("cannot create the file for assertions: {error}"));
                 }
-            }
-        }
+            };
+        self.programs[node.index()].channel = Some(channel);
 
         let folder = self.setup.folder.join(node.to_string());
         let draw = Draw::keyed(self.setup.seed, Domain::Choice, node.index() as u64, 0).next_u64();
