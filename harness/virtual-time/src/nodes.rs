@@ -222,15 +222,6 @@ pub enum Rule {
     },
     /// Any point after about `mean_us`. All have the same chance, however often they are reached.
     Any { sites: u8, mean_us: u64 },
-    /// One in two of the messages that a host has not sent for some time, and whose kind the spared host has sent within
-    /// that time. Only the replays of worlds up to version 6 use this rule and the next.
-    Successor { silence_us: u64 },
-    /// One point, which a host reaches after a silence and then `repeats` more times.
-    Burst {
-        point: u64,
-        silence_us: u64,
-        repeats: u64,
-    },
     /// One point of one host, within a period.
     Exact {
         host: Host,

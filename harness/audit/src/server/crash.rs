@@ -76,33 +76,6 @@ pub(crate) struct Crash {
     pub(crate) failed_starts: u32,
 }
 
-/// A crash as earlier releases have recorded it.
-#[derive(Debug, Deserialize)]
-pub(crate) struct EarlierCrash {
-    node: NodeId,
-    status: String,
-    log: String,
-    signature: Option<String>,
-    #[serde(default)]
-    last_line: Option<String>,
-}
-
-impl From<EarlierCrash> for Crash {
-    fn from(earlier: EarlierCrash) -> Self {
-        Self {
-            occasion: Occasion::Running(earlier.node),
-            status: earlier.status,
-            signal: None,
-            log: earlier.log,
-            report: earlier.signature,
-            last_line: earlier.last_line,
-            restart_limit: None,
-            failed_starts: 0,
-            group: None,
-        }
-    }
-}
-
 /// Returns what a log has from an offset on.
 pub(crate) fn output_since(log: &Path, offset: u64) -> String {
     let mut bytes = Vec::new();

@@ -10,7 +10,7 @@ use tribunal_checkers::verdict::Incident;
 use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::recovery::worn::{self, Answer};
-use tribunal_engine::recovery::{Blame, Part, Stall, Work, take_gaps};
+use tribunal_engine::recovery::{Part, Stall, take_gaps};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{NodeId, NodeSet};
@@ -54,58 +54,6 @@ pub(super) struct Stalls {
     pub(super) threads: Vec<Vec<ThreadState>>,
     /// The largest jump of a clock in the run.
     pub(super) clock_jump: Duration,
-}
-
-/// The same, as the releases up to `c8dffa00` report it to the judge of a replay.
-#[derive(Debug, Deserialize)]
-pub(super) struct EarlierHang {
-    nodes: Vec<NodeId>,
-    is_total: bool,
-    operation: Option<String>,
-    error: Option<String>,
-    #[serde(default)]
-    exited: Vec<NodeId>,
-    threads: Vec<Vec<ThreadState>>,
-    clock_jump: Duration,
-    #[serde(default)]
-    others: Vec<Self>,
-}
-
-impl EarlierHang {
-    pub(super) fn convert(self, settings: &Settings) -> Stalls {
-        let stall = |hang: &Self| {
-            let part = hang
-                .operation
-                .clone()
-                .map_or(Part::FinalReads, Part::Operation);
-            let nodes = hang
-                .nodes
-                .iter()
-                .copied()
-                .filter(|_| !hang.is_total)
-                .collect();
-            let work = Work {
-                detail: hang.error.clone(),
-                ..Work::new(part, nodes, Blame::Certain)
-            };
-            Stall {
-                work,
-                since_us: 0,
-                limit_us: Some(settings.recovery_limit_us()),
-            }
-        };
-        Stalls {
-            stalls: [&self].into_iter().chain(&self.others).map(stall).collect(),
-            are_provable: true,
-            is_abandoned: false,
-            has_own_workload: false,
-            had_no_faults: false,
-            client_nodes: self.nodes.into_iter().collect(),
-            exited: self.exited,
-            threads: self.threads,
-            clock_jump: self.clock_jump,
-        }
-    }
 }
 
 fn unknown(why: String) -> Verdict {

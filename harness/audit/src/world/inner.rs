@@ -76,7 +76,7 @@ pub trait JudgedApart: Subject {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct InnerRun {
-    /// The serialized plan of the audit. It is null in a [legacy](super::legacy) world.
+    /// The serialized plan of the audit. An [old world](super::migration) has its command instead.
     pub audit: Json,
     /// The index of the run's workload, or of its trial in a self-test.
     pub plan: usize,

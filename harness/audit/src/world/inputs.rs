@@ -13,42 +13,23 @@ use std::time::SystemTime;
 
 use flate2::CrcWriter;
 use tribunal_histories::Digest;
-use tribunal_virtual_time::file_digest;
 
 use super::moved::Moved;
 
 /// The last part of the path that stands for the names in a folder.
 pub(super) const LISTING: &str = "*";
 
-/// The upper half of a digest whose lower half is a CRC-32.
+/// The upper half of a digest whose lower half is a CRC-32. Every audit digests Tribunal's own executable, and processors
+/// compute a CRC many times faster than other digests.
 const CRC_TAG: u32 = u32::from_be_bytes(*b"crc1");
 
 const BUFFER_BYTES: usize = 1 << 16;
-
-/// The algorithm that digests a file's content.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Method {
-    /// Every audit digests Tribunal's own executable, and processors compute this one many times faster.
-    Crc,
-    /// The method of the worlds that were recorded up to `dc416438`.
-    Legacy,
-}
-
-impl Method {
-    fn of(recorded: Digest) -> Self {
-        if recorded.0 >> 32 == u64::from(CRC_TAG) {
-            Self::Crc
-        } else {
-            Self::Legacy
-        }
-    }
-}
 
 /// A file's size and time of modification.
 type Stamp = (u64, SystemTime);
 
 /// The digests so far. A hundred runs of a server open the same files.
-static CACHE: Mutex<BTreeMap<(PathBuf, Method), (Stamp, Digest)>> = Mutex::new(BTreeMap::new());
+static CACHE: Mutex<BTreeMap<PathBuf, (Stamp, Digest)>> = Mutex::new(BTreeMap::new());
 
 fn crc_digest(path: &Path) -> io::Result<Digest> {
     let mut file = BufReader::with_capacity(BUFFER_BYTES, File::open(path)?);
@@ -66,31 +47,26 @@ fn listing_digest(folder: &Path) -> io::Result<Digest> {
     Ok(names.into_iter().fold(Digest::default(), add))
 }
 
-fn digest(path: &Path, method: Method) -> io::Result<Digest> {
+fn digest(path: &Path) -> io::Result<Digest> {
     let folder = path.parent().filter(|_| path.ends_with(LISTING));
     let metadata = fs::metadata(folder.unwrap_or(path))?;
     let stamp = (metadata.len(), metadata.modified()?);
 
-    let key = (path.to_owned(), method);
     let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(&(cached, digest)) = cache().get(&key)
+    if let Some(&(cached, digest)) = cache().get(path)
         && cached == stamp
     {
         return Ok(digest);
     }
 
-    let digest = match (folder, method) {
-        (Some(folder), _) => listing_digest(folder)?,
-        (None, Method::Crc) => crc_digest(path)?,
-        (None, Method::Legacy) => Digest(file_digest(path)?),
-    };
-    cache().insert(key, (stamp, digest));
+    let digest = folder.map_or_else(|| crc_digest(path), listing_digest)?;
+    cache().insert(path.to_owned(), (stamp, digest));
     Ok(digest)
 }
 
 /// Returns the digest of a file, if it can be read.
 pub fn digest_of(path: &Path) -> Option<Digest> {
-    digest(path, Method::Crc).ok()
+    digest(path).ok()
 }
 
 /// Returns the digests of these files, and of the names in their folders. Leaves out what cannot be read.
@@ -108,10 +84,12 @@ pub(super) fn only_files(all: &BTreeMap<PathBuf, Digest>) -> BTreeMap<PathBuf, D
     files
 }
 
-/// Returns the recorded paths of the files that have changed.
+/// Returns the recorded paths of the files that have changed. Old worlds have digests of another kind, so of their files
+/// it is only known whether they are gone.
 pub(super) fn changed<'a>(then: &'a BTreeMap<PathBuf, Digest>, moved: &Moved) -> Vec<&'a PathBuf> {
     let is_other = |(path, then): &(&PathBuf, &Digest)| {
-        digest(&moved.now(path), Method::of(**then)).ok() != Some(**then)
+        let is_comparable = path.ends_with(LISTING) || then.0 >> 32 == u64::from(CRC_TAG);
+        digest_of(&moved.now(path)).is_none_or(|now| is_comparable && now != **then)
     };
     then.iter().filter(is_other).map(|(path, _)| path).collect()
 }
@@ -144,14 +122,14 @@ mod tests {
     }
 
     #[test]
-    fn the_digests_of_an_older_world_still_match() {
+    fn a_file_of_an_old_world_is_listed_only_if_it_is_gone() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("server");
         fs::write(&file, "1").unwrap();
-        let then = [(file.clone(), Digest(file_digest(&file).unwrap()))].into();
+        let then = [(file.clone(), Digest(7))].into();
         assert!(changed(&then, &Moved::default()).is_empty());
 
-        fs::write(&file, "12").unwrap();
+        fs::remove_file(&file).unwrap();
         assert_eq!(changed(&then, &Moved::default()), [&file]);
     }
 

@@ -12,7 +12,7 @@ pub(crate) mod feedback;
 mod inner;
 mod inputs;
 mod inspect;
-pub mod legacy;
+mod migration;
 mod moved;
 mod outcomes;
 mod processes;

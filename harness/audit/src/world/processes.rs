@@ -142,9 +142,7 @@ fn run_copy<T: DeserializeOwned>(
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<Option<T>, String> {
-    let Some(recipe) = recipe.copy(experiment) else {
-        return Ok(None);
-    };
+    let recipe = recipe.copy(experiment);
     let parent = folder.with_extension("copy");
     let folder = parent.join(recipe.seed.to_string());
 

@@ -21,7 +21,7 @@ use super::environment::{Environment, for_new_world};
 use super::inner::{GAPS, InnerRun};
 use super::moved::Moved;
 use super::script::GIVEN;
-use super::{inputs, legacy};
+use super::{inputs, migration};
 use crate::config::environment::OWN;
 use crate::embedded;
 use crate::platform::folder::open_disk;
@@ -57,10 +57,10 @@ const SHELL_VARIABLES: [&str; 12] = [
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Recipe {
     program: PathBuf,
-    /// The arguments that precede those of the run: for a test binary, or the command of a legacy world.
+    /// The arguments that precede those of the run, for a test binary.
     arguments: Vec<String>,
     directory: PathBuf,
-    run: Run,
+    run: InnerRun,
     /// The virtual time after which the run is aborted.
     #[serde(default = "a_day")]
     limit: Duration,
@@ -118,20 +118,12 @@ pub(crate) struct Recipe {
     expected: Option<Vec<u8>>,
 }
 
-/// The run that the program in a world makes.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(untagged)]
-enum Run {
-    Plan(InnerRun),
-    Legacy(String),
-}
-
 /// The audit that has recorded a world, with its paths on this machine.
 pub struct RecordedAudit {
     pub run: InnerRun,
     /// The seed of the recorded run, with its warm-up and its branches.
     pub seed: u64,
-    /// The command line, if the world is [legacy].
+    /// The arguments that select a Rust test, if one has made the run.
     pub arguments: Vec<String>,
     /// This program, with the working directory and the settings of the audit.
     pub process: Command,
@@ -141,9 +133,7 @@ pub struct RecordedAudit {
 
 /// Returns the variables of this process that a world gets.
 pub(crate) fn environment() -> BTreeMap<String, String> {
-    let is_wanted = |name: &str| {
-        ![legacy::VARIABLE, log::VARIABLE].contains(&name) && !SHELL_VARIABLES.contains(&name)
-    };
+    let is_wanted = |name: &str| name != log::VARIABLE && !SHELL_VARIABLES.contains(&name);
     let variables = std::env::vars_os().filter_map(|(name, value)| {
         // A variable that is not valid text cannot be stored in the file.
         Some((name.into_string().ok()?, value.into_string().ok()?))
@@ -201,7 +191,7 @@ impl Recipe {
             directory: std::env::current_dir()?,
             seed: run.seed,
             full_seed: Some(full_seed),
-            run: Run::Plan(run),
+            run,
             limit,
             patience: None,
             call_budget: None,
@@ -224,18 +214,16 @@ impl Recipe {
         })
     }
 
-    /// Returns the recipe of a copy of this run's system. A legacy world has none.
-    pub(super) fn copy(&self, experiment: Experiment) -> Option<Self> {
-        let Run::Plan(mut run) = self.run.clone() else {
-            return None;
-        };
+    /// Returns the recipe of a copy of this run's system.
+    pub(super) fn copy(&self, experiment: Experiment) -> Self {
+        let mut run = self.run.clone();
         (run.seed, run.warm) = (0, None);
         // One fresh copy serves all runs, whichever comes first.
         run.clients
             .take_if(|_| matches!(experiment, Experiment::Fresh(_)));
 
-        Some(Self {
-            run: Run::Plan(run),
+        Self {
+            run,
             seed: 0,
             script: None,
             branches: Vec::new(),
@@ -244,7 +232,7 @@ impl Recipe {
             listens: false,
             expected: None,
             ..self.clone()
-        })
+        }
     }
 
     /// Has the fresh copy examined again, because the system is no longer the recorded one.
@@ -254,16 +242,9 @@ impl Recipe {
         }
     }
 
-    fn inner_run(&self) -> InnerRun {
-        match &self.run {
-            Run::Plan(run) => run.clone(),
-            Run::Legacy(text) => legacy::parse(text).unwrap_or_default(),
-        }
-    }
-
     /// Returns whether the run begins with a warm-up.
     pub(super) fn is_warm(&self) -> bool {
-        self.inner_run().warm.is_some()
+        self.run.warm.is_some()
     }
 
     /// Records the outcome of the world, and the files that it depended on.
@@ -279,7 +260,9 @@ impl Recipe {
         let path = folder.join(FILE);
         let text = fs::read(&path).map_err(Failure::cannot("read", &path))?;
         let wrong = |error| Failure::usage(format!("{}: {error}", path.display()));
-        let mut recipe: Self = serde_json::from_slice(&text).map_err(wrong)?;
+        let mut json = serde_json::from_slice(&text).map_err(wrong)?;
+        migration::migrate(&mut json, folder);
+        let mut recipe = Self::deserialize(&json).map_err(wrong)?;
         recipe.is_replay = true;
         recipe.expected = fs::read(folder.join(CHECKSUMS)).ok();
 
@@ -291,14 +274,18 @@ impl Recipe {
             .moved
             .find_programs(&path, &recipe.files, &program_folders());
 
-        // This program stands in for the recorded one, unless that is still there, or was a test with its own name.
+        // This program stands in for the recorded one, unless that is still there and has this version, or was a test
+        // with its own name.
         let recorded = recipe.moved.now(&recipe.program);
         let is_changed = recipe.is_foreign()
             || inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
+        let is_outdated = recipe.is_older() && recipe.arguments.is_empty();
         if let Ok(own) = std::env::current_exe()
             && recorded.is_absolute()
             && own != recorded
-            && (!recorded.exists() || is_changed && own.file_name() == recorded.file_name())
+            && (!recorded.exists()
+                || is_outdated
+                || is_changed && own.file_name() == recorded.file_name())
         {
             recipe.moved.0.push((recipe.program.clone(), own));
         }
@@ -329,7 +316,7 @@ impl Recipe {
 
     /// Returns whether the run was made with this value of a parameter.
     fn has_parameter(&self, name: &str, value: &str) -> bool {
-        let run = self.inner_run();
+        let run = &self.run;
         let given =
             Vec::<(String, String)>::deserialize(&run.audit["file"]["set"]).unwrap_or_default();
         let last = given.iter().chain(&run.parameters).rfind(|it| it.0 == name);
@@ -338,20 +325,8 @@ impl Recipe {
 
     /// Gives parameters of the subject file other values. The run is then no longer expected to be the recorded one.
     pub(super) fn set(&mut self, parameters: &[(String, String)]) {
-        for (name, value) in parameters {
-            match &mut self.run {
-                Run::Plan(run) => run.parameters.push((name.clone(), value.clone())),
-                Run::Legacy(_) => {
-                    // After `maelstrom`, the flag is refused. At the end, it would go to the audited program.
-                    let kind = self
-                        .arguments
-                        .windows(2)
-                        .position(|it| it == ["audit", "maelstrom"]);
-                    let place = kind.map_or(self.arguments.len(), |it| it + 2);
-                    self.arguments
-                        .insert(place, format!("--set={name}={value}"));
-                }
-            }
+        if !parameters.is_empty() {
+            self.run.parameters.extend_from_slice(parameters);
             (self.expected, self.outcome) = (None, None);
         }
     }
@@ -373,18 +348,15 @@ impl Recipe {
         }
     }
 
-    /// Returns the audit of the run whose folder this is.
-    fn audit(&self, folder: &Path) -> io::Result<RecordedAudit> {
-        let mut run = self.inner_run();
+    /// Returns the audit that has made the run.
+    fn audit(&self) -> io::Result<RecordedAudit> {
+        let mut run = self.run.clone();
         self.moved.relocate(&mut run.audit);
-        let seed = self
-            .full_seed
-            .or_else(|| legacy::full_seed(folder, self.seed));
         let is_in_place = self.moved.0.iter().all(|it| it.0 == self.program);
         Ok(RecordedAudit {
             environment: (self.version > 0 && is_in_place).then(|| self.variables.clone()),
             run,
-            seed: seed.unwrap_or(self.seed),
+            seed: self.full_seed.unwrap_or(self.seed),
             arguments: self
                 .arguments
                 .iter()
@@ -401,15 +373,9 @@ impl Recipe {
             arguments,
             mut process,
             ..
-        } = self.audit(folder)?;
+        } = self.audit()?;
         run.finished_dir = Some(folder.display().to_string());
-        process.args(arguments);
-        match &self.run {
-            Run::Plan(_) => process.args(run.arguments()),
-            Run::Legacy(text) => {
-                process.env(legacy::VARIABLE, format!("{text}:{}", folder.display()))
-            }
-        };
+        process.args(arguments).args(run.arguments());
         Ok(process)
     }
 
@@ -497,9 +463,15 @@ impl Recipe {
         self.architecture != ARCH
     }
 
-    /// Returns whether a file of the programs under test has changed.
+    /// Returns whether the run was recorded under an earlier [`VERSION`], and so cannot be repeated exactly.
+    fn is_older(&self) -> bool {
+        self.version < VERSION
+    }
+
+    /// Returns whether a file of the programs under test has changed, or may have.
     pub(super) fn has_changed_files(&self) -> bool {
         self.is_foreign()
+            || self.is_older()
             || inputs::changed(&self.files, &self.moved)
                 .iter()
                 .any(|it| **it != self.program)
@@ -507,7 +479,7 @@ impl Recipe {
 
     /// Returns the variables with the secrets that the plan refers to.
     pub(super) fn secrets(&self) -> Result<BTreeMap<String, String>, Failure> {
-        let [_, plan] = self.inner_run().arguments();
+        let [_, plan] = self.run.arguments();
         secrets::variables_in(&plan).map_err(Failure::usage)
     }
 
@@ -537,16 +509,9 @@ impl Recipe {
             files.push((copies::BASELINE, serde_json::to_vec(baseline)));
         }
 
-        let mut arguments = self.arguments.clone();
-        let mut environment = self.environment();
-        match &self.run {
-            Run::Plan(run) => arguments.extend(run.arguments()),
-            Run::Legacy(text) => environment.extend([(legacy::VARIABLE.to_owned(), text.clone())]),
-        }
-
         let world = World::new(&self.program)
-            .args(arguments)
-            .environment(environment)
+            .args(self.arguments.iter().cloned().chain(self.run.arguments()))
+            .environment(self.environment())
             .directory(&self.directory)
             .seed(self.seed)
             .call_sites(SeedChoices::of(self.seed).sees_call_sites)
@@ -617,5 +582,5 @@ pub fn changed_parameters(
 
 /// Returns the audit that has recorded the world in a folder.
 pub fn recorded_audit(folder: &Path) -> anyhow::Result<RecordedAudit> {
-    Ok(Recipe::read(folder)?.audit(folder)?)
+    Ok(Recipe::read(folder)?.audit()?)
 }

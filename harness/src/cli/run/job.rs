@@ -44,7 +44,7 @@ pub(crate) const EXITS: [Exit; 10] = [
 enum Source {
     /// A serialized [`AuditPlan`].
     Plan(Json),
-    /// The arguments in a regression file or a legacy world.
+    /// The arguments in a regression file.
     Command(Vec<String>),
 }
 
@@ -96,16 +96,12 @@ impl Job {
 
     /// Returns the audit that has recorded a world, and a process for it.
     pub(crate) fn of_world(recorded: RecordedAudit, parent: &Resolved) -> Result<(Self, Command)> {
-        let source = match recorded.run.audit {
-            Json::Null => Source::Command(recorded.arguments),
-            plan if recorded.arguments.is_empty() => Source::Plan(plan),
-            _ => {
-                return Err(Failure::usage(
-                    "this run needs the code of its Rust test; run that with `cargo test`",
-                )
-                .into());
-            }
-        };
+        if !recorded.arguments.is_empty() {
+            let why = "this run needs the code of its Rust test; run that with `cargo test`";
+            return Err(Failure::usage(why).into());
+        }
+
+        let source = Source::Plan(recorded.run.audit);
         let job = Self {
             parameters: recorded.run.parameters,
             needs_virtual_time: true,

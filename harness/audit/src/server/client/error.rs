@@ -86,9 +86,6 @@ pub(crate) struct Detail {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Details {
     by_text: BTreeMap<String, Detail>,
-    /// True if an earlier release has made the run.
-    #[serde(skip)]
-    pub(crate) is_missing: bool,
 }
 
 impl Details {
@@ -105,39 +102,6 @@ impl Details {
 
     pub(crate) fn cause(&self, event: &EventRecord) -> Cause {
         self.of(event).map(|it| it.cause).unwrap_or_default()
-    }
-
-    pub(crate) fn missing() -> Self {
-        Self {
-            is_missing: true,
-            ..Self::default()
-        }
-    }
-
-    /// Recovers the details that affect a verdict from the texts of a release that recorded none.
-    pub(crate) fn of_earlier_release(events: &[EventRecord]) -> Self {
-        const CAUSES: [(&str, Cause); 5] = [
-            ("the subject file has no", Cause::NoTable),
-            ("cannot connect to the", Cause::ConnectionRefused),
-            ("the value differs", Cause::ValueDiffers),
-            ("a write with If-None-Match", Cause::RefusedButAbsent),
-            ("an object is still listed", Cause::ListedAfterDelete),
-        ];
-
-        let mut details = Self::default();
-        for text in events.iter().filter_map(|it| it.error.as_name()) {
-            let cause = CAUSES.iter().find(|it| text.starts_with(it.0));
-            let parts = text.strip_suffix(')').and_then(|it| it.rsplit_once(" ("));
-            let detail = Detail {
-                cause: cause.map(|it| it.1).unwrap_or_default(),
-                status: text.contains("HTTP 412").then_some(412),
-                code: parts.map(|it| it.1.to_owned()),
-                message: parts.map_or(text, |it| it.0).to_owned(),
-                ..Detail::default()
-            };
-            details.insert(text, detail);
-        }
-        details
     }
 }
 

@@ -140,8 +140,6 @@ impl Cluster {
             violations: run.violations,
             ends: nodes.ends,
             unused: run.membership.unused(),
-            earlier_crash: None,
-            earlier_hang: None,
             stalls,
             waits: self.recovered.waits,
             output_waited_us: self.recovered.output_waited_us,

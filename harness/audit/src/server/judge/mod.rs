@@ -156,7 +156,6 @@ fn unless_cancelled(run: EndedRun) -> Result<EndedRun, Box<Verdict>> {
 
 /// Brings a run into the form that the checkers expect.
 fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path) {
-    run.convert_earlier_format(&plan.settings, plan.nodes);
     run.stalls
         .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
     if let Some(source) = plan.without_evidence {

@@ -161,7 +161,7 @@ table! {
         Shards { topic: Topic } => SomeRun, Some(*topic),
             "a shard was accepted with untested {topic}";
 
-        // Only the runs of earlier releases have these.
+        // No run has these any more. Without them, the counts in the shards of older campaigns could not be read.
         ReplicaEntries { node: String } => EveryRun, None,
             "{node} reported no entry, so it may be stuck: see its log, or raise faults.recovery_ms";
         Failover => SomeRun, Some(Faults),
@@ -332,7 +332,7 @@ table! {
         BuildNotRecorded => EveryRun, None,
             "the shards were run by an earlier build, and say nothing about this one";
 
-        // Only the runs of earlier releases have these.
+        // No run has these any more. Without them, the counts in the shards of older campaigns could not be read.
         QuorumUnconfirmed { absent: String } => EveryRun, Some(Nodes),
             "after the faults, no update succeeded without {absent}, so a follower may be stuck: if any minority may be down, say so with `tolerates` in [faults]";
         MembersUnconfirmed { expected: String, listed: Option<String>, seed: Option<u64> } => EveryRun, Some(Nodes),

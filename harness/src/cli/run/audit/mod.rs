@@ -110,7 +110,7 @@ pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 pub(crate) struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
     #[arg(long, value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
-    // A legacy world may add the flag again.
+    // The command of an old world may have the flag twice.
     #[arg(overrides_with = "clients")]
     pub(crate) clients: Option<Clients>,
 

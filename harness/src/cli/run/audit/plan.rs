@@ -10,13 +10,14 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tribunal_audit::world::{InnerRun, legacy};
+use tribunal_audit::world::InnerRun;
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::run::coverage::Topic;
+use tribunal_engine::util::renamed;
 
 use super::{Clients, file, maelstrom};
 use crate::cli::plan::command_line::CommandLine;
-use crate::cli::{AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs};
+use crate::cli::{AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, parse_audit};
 
 #[derive(Clone, Debug, clap::Subcommand, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -109,7 +110,13 @@ impl AuditPlan {
         serde_json::to_value(stored).map_err(Failure::usage)
     }
 
-    pub(crate) fn from_json(json: &Json) -> Result<(Self, CommandLine), Failure> {
+    /// Reads a stored plan, or parses the command that an old world has in its place.
+    pub(crate) fn from_json(json: &Json) -> anyhow::Result<(Self, CommandLine)> {
+        if let Ok(arguments) = Vec::<String>::deserialize(&json["arguments"]) {
+            let (plan, resolved) = parse_audit(renamed::arguments(&arguments))?;
+            return Ok((plan.for_worlds(), resolved.command));
+        }
+
         let mut stored = Stored::deserialize(json).map_err(|error| {
             Failure::usage(format!("cannot read the plan in world.json ({error}); upgrade Tribunal, or run the audit again"))
         })?;
@@ -121,10 +128,6 @@ impl AuditPlan {
     }
 
     pub(crate) fn run(&self, resolved: &Resolved) -> anyhow::Result<Exit> {
-        if let Some(run) = legacy::inner_run() {
-            return self.clone().run_inner(&run);
-        }
-
         let mut plan = self.clone();
         match &mut plan {
             Self::File(args) => args.note_accepted_failures(),
@@ -164,7 +167,6 @@ impl AuditPlan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::parse_audit;
 
     fn serialized(line: &str) -> Json {
         let (plan, resolved) = parse_audit(line.split(' ')).unwrap();

@@ -41,8 +41,6 @@ const STACK_ALIGNMENT: u64 = 2048;
 #[derive(Debug)]
 pub(super) struct Point {
     pub(super) id: u64,
-    /// The digest of the name alone.
-    pub(super) kind: u64,
     pub(super) site: u8,
     pub(super) name: String,
     /// For a message: its socket, and the host that receives it if that is known.
@@ -58,11 +56,9 @@ impl Point {
     fn new(site: u8, name: String, detail: u64) -> Self {
         let mut digest = Digest::default();
         digest.add_bytes(name.as_bytes());
-        let kind = digest.0;
         digest.add(detail);
         Self {
             id: digest.0,
-            kind,
             site,
             name,
             socket: None,

@@ -11,7 +11,7 @@ use super::points::Point;
 use crate::draw::KeyedRng;
 use crate::hosts::Host;
 use crate::kernel::{SECOND, Time};
-use crate::nodes::{Hit, LOCK, PEER, Rule, Trap};
+use crate::nodes::{Hit, LOCK, Rule, Trap};
 
 /// A point that was not reached for this long does not compete for traps.
 const ACTIVE: Time = 4 * SECOND;
@@ -26,7 +26,6 @@ pub(super) struct Traps {
 #[derive(Clone, Copy, Debug)]
 struct Seen {
     point: u64,
-    kind: u64,
     host: Host,
     site: u8,
     count: u64,
@@ -39,10 +38,6 @@ struct Armed {
     trap: Trap,
     /// The number of points that competed for it when it was armed.
     competing: u64,
-    /// The kinds of messages that the spared host had sent shortly before.
-    role: Vec<u64>,
-    /// The host whose burst has begun, and the count of its calls at which the trap fires.
-    burst: Option<(Host, u64)>,
     /// The number of rare points since it was armed.
     matches: u64,
 }
@@ -74,19 +69,6 @@ impl Armed {
                 let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
                 at.site & sites != 0 && below(mean_us * self.competing) < weight
             }
-            Rule::Successor { silence_us } => {
-                gap_us >= silence_us && self.role.contains(&at.kind) && below(2) == 0
-            }
-            Rule::Burst {
-                point,
-                silence_us,
-                repeats,
-            } => {
-                if at.point == point && gap_us >= silence_us {
-                    self.burst = Some((at.host, at.count + repeats));
-                }
-                at.point == point && self.burst == Some((at.host, at.count))
-            }
             Rule::Exact {
                 host,
                 point,
@@ -112,20 +94,11 @@ impl Traps {
             }
             _ => 0,
         };
-        let mut role = Vec::new();
-        if let Rule::Successor { silence_us } = trap.rule {
-            let is_recent = |seen: &&Seen| seen.last + silence_us * MICROSECOND > now;
-            let sent = self.seen.values().filter(is_recent);
-            let sent = sent.filter(|seen| (seen.host, seen.site) == (trap.spares, PEER));
-            role.extend(sent.map(|seen| seen.kind));
-        }
 
         self.armed.retain(|other| other.trap.number != trap.number);
         self.armed.push(Armed {
             trap,
             competing: competing.max(1),
-            role,
-            burst: None,
             matches: 0,
         });
     }
@@ -171,7 +144,6 @@ impl Traps {
         let key = (point.id, host);
         let seen = self.seen.entry(key).or_insert(Seen {
             point: point.id,
-            kind: point.kind,
             host,
             site: point.site,
             count: 0,
@@ -210,7 +182,7 @@ mod tests {
     use super::*;
     use crate::draw::Domain;
     use crate::hosts::NOWHERE;
-    use crate::nodes::DISK;
+    use crate::nodes::{DISK, PEER};
 
     /// Returns how often a trap hits a frequent and a rare point, if it is armed again after each hit.
     fn hits(rule: Rule) -> [u32; 2] {
@@ -239,22 +211,6 @@ mod tests {
             }
         }
         hits
-    }
-
-    #[test]
-    fn a_burst_begins_after_a_silence() {
-        let point = Point::of_file("writing", Path::new("seldom"), false).id;
-        let burst = |silence_us, repeats| {
-            hits(Rule::Burst {
-                point,
-                silence_us,
-                repeats,
-            })
-        };
-        assert_eq!(burst(300_000, 0), [0, 999]);
-        // Only the first call follows a long silence. After a short one, each call begins a burst anew.
-        assert_eq!(burst(500_000, 3), [0, 1]);
-        assert_eq!(burst(300_000, 3), [0, 0]);
     }
 
     #[test]
