@@ -1,5 +1,7 @@
 //! `tribunal audit maelstrom`: audits programs that speak Maelstrom's protocol.
 
+pub(super) mod stored;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +76,7 @@ fn with_name_in_maelstrom(flag: clap::Arg) -> clap::Arg {
 }
 
 /// Test a program that speaks Maelstrom's protocol on stdin and stdout
-#[derive(Clone, Debug, clap::Args, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(with_help = HELP, next_help_heading = WORKLOAD, mut_args = with_name_in_maelstrom)]
 pub(crate) struct Args {
     /// The node's program and its arguments
@@ -156,7 +158,6 @@ pub(crate) struct Args {
     log_net_recv: bool,
 
     #[command(flatten, next_help_heading = LIMITS)]
-    #[serde(skip)]
     pub(crate) seeds: SeedArgs,
 
     /// Number of runs; same as `--seeds 0..N`
@@ -188,7 +189,6 @@ pub(crate) struct Args {
     pub(crate) check_determinism: u64,
 
     #[command(flatten)]
-    #[serde(skip)]
     pub(crate) answer: AnswerArgs,
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod file;
 mod level;
 pub(crate) mod maelstrom;
 mod plan;
+mod stored;
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -105,7 +106,7 @@ pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 }
 
 /// The operations of clients, and what is promised to them.
-#[derive(Clone, Debug, clap::Args, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = WORKLOAD)]
 pub(crate) struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
@@ -140,7 +141,6 @@ pub(crate) struct LoadArgs {
 
     /// Set from the regression file, which worlds do not read.
     #[arg(skip)]
-    #[serde(default)]
     accepts_stale_reads: bool,
 }
 

@@ -3,37 +3,24 @@
 //! `audit store.toml --nodes 5 --runs 200 -q` gives each of its worlds `{"file": {"file": "store.toml", "nodes": 5, …}}`.
 //! The seeds and the form of the report are not serialized, so they cannot change a run. Whoever reads a plan back
 //! supplies their own.
-//!
-//! Worlds store their plan, so a new field needs `#[serde(default)]` unless it is optional.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::Value as Json;
 use tribunal_audit::world::InnerRun;
 use tribunal_engine::investigate::regression::Regression;
-use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::util::renamed;
 
+use super::stored::StoredPlan;
 use super::{Clients, file, maelstrom};
 use crate::cli::plan::command_line::CommandLine;
 use crate::cli::{AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, parse_audit};
 
-#[derive(Clone, Debug, clap::Subcommand, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum AuditPlan {
     Maelstrom(Box<maelstrom::Args>),
     File(Box<file::Args>),
-}
-
-/// A plan as a world stores it.
-#[derive(Serialize, Deserialize)]
-struct Stored {
-    #[serde(flatten)]
-    plan: AuditPlan,
-    command: CommandLine,
-    accept_untested: Vec<Topic>,
-    regressions: Option<PathBuf>,
 }
 
 impl AuditPlan {
@@ -99,15 +86,8 @@ impl AuditPlan {
         plan
     }
 
-    pub(crate) fn into_json(mut self, command: &CommandLine) -> Result<Json, Failure> {
-        let (_, answer) = self.sweep_mut();
-        let stored = Stored {
-            accept_untested: answer.accept_untested.clone(),
-            regressions: answer.regressions.file.clone(),
-            command: command.clone(),
-            plan: self,
-        };
-        serde_json::to_value(stored).map_err(Failure::usage)
+    pub(crate) fn into_json(self, command: &CommandLine) -> Result<Json, Failure> {
+        serde_json::to_value(StoredPlan::new(self, command.clone())).map_err(Failure::usage)
     }
 
     /// Reads a stored plan, or parses the command that an old world has in its place.
@@ -117,14 +97,10 @@ impl AuditPlan {
             return Ok((plan.for_worlds(), resolved.command));
         }
 
-        let mut stored = Stored::deserialize(json).map_err(|error| {
+        let stored = StoredPlan::deserialize(json).map_err(|error| {
             Failure::usage(format!("cannot read the plan in world.json ({error}); upgrade Tribunal, or run the audit again"))
         })?;
-
-        let (_, answer) = stored.plan.sweep_mut();
-        answer.accept_untested = stored.accept_untested;
-        answer.regressions.file = stored.regressions;
-        Ok((stored.plan, stored.command))
+        Ok(stored.into_plan())
     }
 
     pub(crate) fn run(&self, resolved: &Resolved) -> anyhow::Result<Exit> {

@@ -8,6 +8,7 @@ mod plans;
 mod run;
 #[cfg(target_os = "linux")]
 mod self_test;
+pub(super) mod stored;
 #[cfg(not(target_os = "linux"))]
 mod unsupported;
 
@@ -68,7 +69,7 @@ const USAGE: &str = "tribunal audit <SUBJECT> [OPTIONS]
        tribunal audit maelstrom -w <NAMES> [OPTIONS] -- <COMMAND>...";
 
 /// Test a server: a built-in one, or any that a subject file or a Compose file describes
-#[derive(Clone, Debug, clap::Args, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n; at least 6 in virtual time]")))]
 #[command(mut_arg("ops", |arg| arg.help("Maximum number of operations per run, not counting final reads")))]
 #[command(override_usage = USAGE, after_help = HELP.notes, arg_required_else_help = true)]
@@ -169,7 +170,6 @@ pub(crate) struct Args {
     pub(crate) virtual_time: bool,
 
     #[command(flatten, next_help_heading = LIMITS)]
-    #[serde(skip)]
     pub(crate) seeds: SeedArgs,
 
     /// Continue the search from what this file has learned, and save it there afterwards
@@ -186,7 +186,6 @@ pub(crate) struct Args {
 
     /// Set from the regression file, which worlds do not read.
     #[arg(skip)]
-    #[serde(default)]
     has_accepted_failures: bool,
 
     /// Stop a run that exceeds its time limit by this much, or whose nodes flood each other. It is then never valid
@@ -201,7 +200,6 @@ pub(crate) struct Args {
     pub(crate) jobs: Option<u16>,
 
     #[command(flatten)]
-    #[serde(skip)]
     pub(crate) answer: AnswerArgs,
 
     /// True if the user has chosen no faults, so that the file's schedule applies.

@@ -1,0 +1,112 @@
+//! The plan of an audit as `world.json` stores it.
+//!
+//! The names of these fields are a file format, unlike those of the flags. A new field needs `#[serde(default)]` unless it
+//! is optional.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use tribunal_audit::Availability;
+use tribunal_engine::judge::level::Promise;
+use tribunal_engine::plan::workload::TransactionShape;
+use tribunal_engine::run::coverage::Topic;
+
+use super::file::stored::StoredFile;
+use super::maelstrom::stored::StoredMaelstrom;
+use super::{AuditPlan, Clients, LoadArgs};
+use crate::cli::plan::command_line::CommandLine;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredPlan {
+    #[serde(flatten)]
+    subject: StoredSubject,
+    command: CommandLine,
+    accept_untested: Vec<Topic>,
+    regressions: Option<PathBuf>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum StoredSubject {
+    Maelstrom(Box<StoredMaelstrom>),
+    File(Box<StoredFile>),
+}
+
+impl StoredPlan {
+    pub(super) fn new(mut plan: AuditPlan, command: CommandLine) -> Self {
+        let (_, answer) = plan.sweep_mut();
+        Self {
+            command,
+            accept_untested: answer.accept_untested.clone(),
+            regressions: answer.regressions.file.clone(),
+            subject: match plan {
+                AuditPlan::Maelstrom(args) => StoredSubject::Maelstrom(Box::new((*args).into())),
+                AuditPlan::File(args) => StoredSubject::File(Box::new((*args).into())),
+            },
+        }
+    }
+
+    pub(super) fn into_plan(self) -> (AuditPlan, CommandLine) {
+        let mut plan = match self.subject {
+            StoredSubject::Maelstrom(stored) => AuditPlan::Maelstrom(Box::new((*stored).into())),
+            StoredSubject::File(stored) => AuditPlan::File(Box::new((*stored).into())),
+        };
+
+        let (_, answer) = plan.sweep_mut();
+        answer.accept_untested = self.accept_untested;
+        answer.regressions.file = self.regressions;
+        (plan, self.command)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredLoad {
+    clients: Option<Clients>,
+    ops: Option<usize>,
+    keys: u32,
+    transactions: StoredTransactions,
+    availability: Option<Availability>,
+    level: Option<Promise>,
+    #[serde(default)]
+    accepts_stale_reads: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct StoredTransactions {
+    max_txn_length: u32,
+    max_writes_per_key: u32,
+}
+
+impl From<LoadArgs> for StoredLoad {
+    fn from(args: LoadArgs) -> Self {
+        Self {
+            clients: args.clients,
+            ops: args.ops,
+            keys: args.keys,
+            transactions: StoredTransactions {
+                max_txn_length: args.transactions.max_txn_length,
+                max_writes_per_key: args.transactions.max_writes_per_key,
+            },
+            availability: args.availability,
+            level: args.level,
+            accepts_stale_reads: args.accepts_stale_reads,
+        }
+    }
+}
+
+impl From<StoredLoad> for LoadArgs {
+    fn from(stored: StoredLoad) -> Self {
+        Self {
+            clients: stored.clients,
+            ops: stored.ops,
+            keys: stored.keys,
+            transactions: TransactionShape {
+                max_txn_length: stored.transactions.max_txn_length,
+                max_writes_per_key: stored.transactions.max_writes_per_key,
+            },
+            availability: stored.availability,
+            level: stored.level,
+            accepts_stale_reads: stored.accepts_stale_reads,
+        }
+    }
+}
