@@ -60,6 +60,16 @@ mod tests {
         "times_us":[0],"quiet_rounds":0,"drawn_rounds":0,"families":[],"delay_us_max":null,"has_holds":false,"seed":7}"#;
 
     #[test]
+    fn a_stored_file_is_read_whole() {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/stored/rounds");
+        let mut stored: serde_json::Value =
+            serde_json::from_slice(&fs::read(folder.join(FILE)).unwrap()).unwrap();
+        stored.as_object_mut().unwrap().remove("version");
+
+        assert_eq!(serde_json::json!(read(&folder).unwrap()), stored);
+    }
+
+    #[test]
     fn a_file_without_a_version_is_read_and_a_newer_one_is_not() {
         let folder = tempfile::tempdir().unwrap();
         let (folder, file) = (folder.path(), folder.path().join(FILE));

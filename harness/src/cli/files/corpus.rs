@@ -35,3 +35,25 @@ pub(crate) fn write(path: &Path, corpus: &Corpus) -> Result<(), Failure> {
     file::write_with(path, |out| Ok(serde_json::to_writer(out, corpus)?))
         .map_err(Failure::cannot("write", path))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value as Json, json};
+
+    use super::*;
+
+    #[test]
+    fn each_version_is_read_whole() {
+        for version in [1, 2] {
+            let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/corpora");
+            let path = samples.join(format!("{version}.json"));
+            let stored: Json = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+
+            let corpus = json!(read(&path).unwrap());
+
+            for field in ["next_seed", "runs", "situations", "goals", "roots", "tried"] {
+                assert_eq!(corpus[field], stored[field], "{field} of version {version}");
+            }
+        }
+    }
+}

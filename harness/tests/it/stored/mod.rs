@@ -1,5 +1,6 @@
 //! What users have stored keeps its meaning: files, seeds and command lines. The samples are in `tests/stored`.
 
+mod formats;
 mod pinned;
 
 use std::fs;

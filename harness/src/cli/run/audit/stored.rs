@@ -110,3 +110,56 @@ impl From<StoredLoad> for LoadArgs {
         }
     }
 }
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::path::Path;
+
+    use serde_json::{Value as Json, json};
+    use tribunal_audit::world::recorded_audit;
+
+    use super::*;
+
+    /// Returns the plan in a stored world, and the same plan after reading and writing it.
+    fn plans(version: &str) -> (Json, Json) {
+        let worlds = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/worlds");
+        let stored = recorded_audit(&worlds.join(version)).unwrap().run.audit;
+        let (plan, command) = AuditPlan::from_json(&stored).unwrap();
+        (stored, plan.into_json(&command).unwrap())
+    }
+
+    #[test]
+    fn each_version_of_a_world_has_its_plan() {
+        for (version, subject, parameter, seconds, rate) in [
+            ("unversioned", "own", ["strict", "no"], 3, 50.0),
+            ("3", "store", ["keep", "no"], 2, 15.0),
+            ("4", "store", ["keep", "no"], 2, 15.0),
+            ("5", "store", ["keep", "no"], 2, 15.0),
+            ("6", "store", ["bug", "forgets"], 2, 15.0),
+            ("8", "store", ["keep", "no"], 2, 15.0),
+        ] {
+            let plan = &plans(version).1["file"];
+            assert_eq!(
+                json!([
+                    plan["file"],
+                    plan["set"],
+                    plan["time_limit"]["secs"],
+                    plan["rate"]
+                ]),
+                json!([
+                    format!("{subject}/subject.toml"),
+                    [parameter],
+                    seconds,
+                    rate
+                ]),
+                "{version}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_current_version_is_written_as_it_was_read() {
+        let (stored, written) = plans("8");
+        assert_eq!(written, stored);
+    }
+}
