@@ -9,7 +9,7 @@
 //! | `decode`, `effects` | where an instruction leads, and what it reads and writes |
 //! | `instructions`, `feature_queries` | hide the processor's counter, random numbers and identity |
 //! | `injected.s`, `patches` | the code that is mapped into programs, and the jumps to it |
-//! | `layouts`, `legacy` | the structures and system calls that differ |
+//! | `layouts`, `superseded` | the structures and system calls that differ |
 
 pub(crate) mod counting;
 pub(crate) mod injected;
@@ -30,7 +30,7 @@ pub(crate) use target::{
     ADDRESS_MAX, BREAKPOINT, BREAKPOINT_ADVANCE, BREAKPOINT_CODE, ELF_MACHINE, EXTENDED_REGISTERS,
     EpollEvent, FSTATAT, GENERAL_REGISTERS, KEEPS_FIRST_ARGUMENT, LoopState, MACHINE, Registers,
     Reservation, SECCOMP_ARCH, SYSCALL, Stat, debug_registers, decode, dwarf, feature_queries,
-    instructions, legacy, patches, register_file, vector_registers,
+    instructions, patches, register_file, superseded, vector_registers,
 };
 
 /// The call number that makes Linux skip a call, and leave the result register alone.

@@ -5,7 +5,7 @@ use std::os::fd::RawFd;
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::arch::{Registers, legacy};
+use crate::arch::{Registers, superseded};
 use crate::kernel::Time;
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
@@ -18,7 +18,7 @@ pub(crate) struct Call {
     /// The number and the arguments as the program gave them, for digests, traces and restarts.
     pub(crate) number: u64,
     pub(crate) raw_arguments: [u64; 6],
-    /// The number and the arguments of its [canonical form](legacy).
+    /// The number and the arguments of its [canonical form](superseded).
     pub(crate) canonical: i64,
     pub(crate) arguments: [u64; 6],
     /// The address of the call in the program.
@@ -33,7 +33,7 @@ impl Call {
     /// Reads the call at which a thread has stopped.
     pub(crate) fn new(thread: i32, process: i32, registers: &Registers) -> Self {
         let (number, raw_arguments) = (registers.call_number(), registers.arguments());
-        let (canonical, arguments) = legacy::canonical(number as i64, raw_arguments);
+        let (canonical, arguments) = superseded::canonical(number as i64, raw_arguments);
         Self {
             thread,
             process,
@@ -84,7 +84,7 @@ impl Call {
                 | libc::SYS_pselect6
                 | libc::SYS_epoll_pwait
                 | libc::SYS_epoll_pwait2
-        ) || legacy::POLL.contains(&self.canonical)
+        ) || superseded::POLL.contains(&self.canonical)
     }
 }
 

@@ -9,7 +9,7 @@ use syscalls::Sysno;
 use tribunal_test_needs::needs;
 
 use super::table;
-use crate::arch::{FSTATAT, legacy};
+use crate::arch::{FSTATAT, superseded};
 use crate::{Ending, Outcome, World};
 
 const CRATE: &str = env!("CARGO_MANIFEST_DIR");
@@ -81,7 +81,7 @@ fn every_row_has_a_case() {
             .filter_map(|line| line.split('(').next()),
     );
     let has_row = |call: &Sysno| {
-        let (canonical, _) = legacy::canonical(call.id().into(), [0; 6]);
+        let (canonical, _) = superseded::canonical(call.id().into(), [0; 6]);
         table::rows().any(|(row, _)| row == call || i64::from(row.id()) == canonical)
     };
 

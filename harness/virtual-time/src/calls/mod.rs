@@ -25,8 +25,6 @@ mod files;
 mod futex;
 mod hosts;
 mod inotify;
-#[cfg(target_arch = "x86_64")]
-mod legacy;
 pub(crate) mod limits;
 mod modified;
 mod notify;
@@ -39,6 +37,8 @@ mod signals;
 mod sockets;
 mod splice;
 pub(crate) mod status;
+#[cfg(target_arch = "x86_64")]
+mod superseded;
 pub(crate) mod table;
 mod time;
 mod timers;

@@ -327,17 +327,20 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::bpf, Without(Errno::EPERM)),
 ];
 
-/// The [legacy calls](crate::arch::legacy) that do not share the row of a newer call.
+/// The [legacy calls](crate::arch::superseded) that do not share the row of a newer call.
 #[cfg(target_arch = "x86_64")]
 const LEGACY_ROWS: &[(Sysno, Row)] = &[
-    (Sysno::time, answer!(super::legacy::time)),
-    (Sysno::alarm, answer!(super::legacy::alarm)),
-    (Sysno::pause, answer!(super::legacy::pause)),
-    (Sysno::poll, answer!(super::legacy::poll)),
-    (Sysno::select, answer!(super::legacy::select)),
-    (Sysno::utime, answer!(super::legacy::utime)),
-    (Sysno::futimesat, answer!(super::legacy::futimesat)),
-    (Sysno::epoll_create, answer!(super::legacy::epoll_create)),
+    (Sysno::time, answer!(super::superseded::time)),
+    (Sysno::alarm, answer!(super::superseded::alarm)),
+    (Sysno::pause, answer!(super::superseded::pause)),
+    (Sysno::poll, answer!(super::superseded::poll)),
+    (Sysno::select, answer!(super::superseded::select)),
+    (Sysno::utime, answer!(super::superseded::utime)),
+    (Sysno::futimesat, answer!(super::superseded::futimesat)),
+    (
+        Sysno::epoll_create,
+        answer!(super::superseded::epoll_create),
+    ),
     (Sysno::fork, Kernel),
     (Sysno::vfork, Kernel),
     (Sysno::getpgrp, Kernel),

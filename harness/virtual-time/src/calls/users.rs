@@ -12,7 +12,7 @@ use super::{Call, CallResult, Handler, Reply};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Supervisor, USER};
 
-/// The calls at which only the threads of containers stop, besides the [legacy ones](crate::arch::legacy::CHOWN).
+/// The calls at which only the threads of containers stop, besides the [legacy ones](crate::arch::superseded::CHOWN).
 pub(crate) const CALLS: [i64; 17] = [
     libc::SYS_getuid,
     libc::SYS_geteuid,

@@ -20,7 +20,7 @@ use seccompiler::{SeccompAction, SeccompFilter};
 use super::mounts::{self, NAME, path_of};
 use super::taps::Taps;
 use super::{Supervisor, system};
-use crate::arch::{SECCOMP_ARCH, legacy};
+use crate::arch::{SECCOMP_ARCH, superseded};
 use crate::calls::{Call, errno, limits, users};
 use crate::containers::{ContainerOrder, Identity, Mount, OPAQUE};
 use crate::draw::{Digest, Domain, KeyedRng};
@@ -49,7 +49,7 @@ pub(crate) fn confine(
 ) -> io::Result<()> {
     let rules = users::CALLS
         .iter()
-        .chain(legacy::CHOWN)
+        .chain(superseded::CHOWN)
         .chain(&[libc::SYS_prlimit64])
         .map(|call| (*call, Vec::new()));
     let (others, meant) = (SeccompAction::Allow, SeccompAction::Trace(0));

@@ -17,7 +17,7 @@ use seccompiler::{
 
 use super::{batch, clock_page, system};
 use crate::World;
-use crate::arch::{Registers, SECCOMP_ARCH, instructions, legacy};
+use crate::arch::{Registers, SECCOMP_ARCH, instructions, superseded};
 use crate::calls::table::{self, Row};
 use crate::length::LENGTH_ONLY;
 use crate::memory::{self, Ptr};
@@ -149,7 +149,7 @@ fn frequent_first(filter: BpfProgram) -> BpfProgram {
         number,
         0,
     )];
-    for call in FREQUENT.iter().chain(legacy::POLL) {
+    for call in FREQUENT.iter().chain(superseded::POLL) {
         program.push(instruction(libc::BPF_JMP | libc::BPF_JEQ, *call as u32, 1));
         program.push(instruction(libc::BPF_RET, libc::SECCOMP_RET_TRACE, 0));
     }

@@ -6,10 +6,10 @@ mod effects;
 pub(crate) mod feature_queries;
 pub(crate) mod instructions;
 mod layouts;
-pub(crate) mod legacy;
 pub(crate) mod patches;
 pub(crate) mod register_file;
 mod registers;
+pub(crate) mod superseded;
 
 use nix::libc;
 use seccompiler::TargetArch;

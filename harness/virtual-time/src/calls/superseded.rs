@@ -1,4 +1,4 @@
-//! Handlers for the [legacy calls](crate::arch::legacy) that are not a special case of a newer call.
+//! Handlers for the [legacy calls](crate::arch::superseded) that are not a special case of a newer call.
 
 use std::os::fd::RawFd;
 

@@ -2,7 +2,7 @@
 //!
 //! Most are special cases of a newer call: `open(path, flags)` is `openat(AT_FDCWD, path, flags)`. Handlers and disks see
 //! only that *canonical* form, while digests and traces name the call that the program made. The other legacy calls have
-//! handlers in `calls/legacy.rs`.
+//! handlers in `calls/superseded.rs`.
 
 use nix::libc;
 
