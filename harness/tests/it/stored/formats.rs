@@ -62,7 +62,7 @@ fn a_timeline_has_its_operations_faults_and_log_lines() {
 #[needs(python3, ptrace)]
 #[test]
 fn old_worlds_fail_until_their_program_is_fixed() {
-    on_two_threads(&["3", "4", "5", "8"], |version| {
+    on_two_threads(&["3", "4", "5", "7", "8"], |version| {
         let place = place_with(&[&format!("worlds/{version}"), "store"]);
         let replay = format!("replay {version} --nearby-runs 2");
         place.run(&replay).with(1).says("not linearizable");

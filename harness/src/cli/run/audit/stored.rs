@@ -136,6 +136,7 @@ mod tests {
             ("4", "store", ["keep", "no"], 2, 15.0),
             ("5", "store", ["keep", "no"], 2, 15.0),
             ("6", "store", ["bug", "forgets"], 2, 15.0),
+            ("7", "store", ["keep", "no"], 2, 15.0),
             ("8", "store", ["keep", "no"], 2, 15.0),
         ] {
             let plan = &plans(version).1["file"];
