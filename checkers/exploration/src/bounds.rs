@@ -138,7 +138,6 @@ pub enum Atomicity {
 
 impl Atomicity {
     /// Returns whether an action may have many deliveries, and so can break off.
-    #[doc(hidden)]
     pub fn can_break_off(self) -> bool {
         !matches!(self, Self::Packets | Self::Answers)
     }

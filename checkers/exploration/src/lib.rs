@@ -84,35 +84,26 @@ mod walks;
 mod workspace;
 
 pub use begin::QuestionError;
-#[doc(hidden)]
 pub use bounds::Programs;
 pub use bounds::{Asked, Atomicity, Budget, KINDS_MAX, Limits, Reductions, Strategy, Timeouts};
 pub use config::SearchConfig;
 use config::search_of;
-#[doc(hidden)]
 pub use deep::{DeepState, Neighbourhood, Surroundings};
 #[cfg(feature = "stateright")]
-#[doc(hidden)]
 pub use explorer::serve_with;
 #[cfg(feature = "stateright")]
 pub use explorer::{Draw, serve};
-#[doc(hidden)]
 pub use fair::{LOOP_BEGINS, loop_of};
 pub use found::{Cut, Exploration, SearchPath};
-#[doc(hidden)]
 pub use identity::this_build;
 pub use options::{Engine, Fairness, SearchError, SearchOptions, Shard, Storage};
-#[doc(hidden)]
 pub use options::{Goal, WorkerShare, Workers};
-#[doc(hidden)]
 pub use presenter::Presenter;
 pub use progress::Progress;
-#[doc(hidden)]
 pub use reached::Reached;
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
 pub use search::{NOT_LIVE, WRONG_HISTORY};
 pub use shard::ShardSummary;
-#[doc(hidden)]
 pub use statistics::{TableSizes, UsedBounds};
 pub use trace_bounds::{MessageScope, TraceBounds};
 

@@ -26,27 +26,21 @@ pub struct SearchOptions {
     /// and so stops at the same state whenever it reaches its limit of states.
     pub by_levels: bool,
     /// Set if the nodes stand for external programs.
-    #[doc(hidden)]
     pub programs: Option<Programs>,
     /// The [states](super::Exploration::violating_state) whose violations do not end the search.
-    #[doc(hidden)]
     pub excused: Vec<u64>,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].
-    #[doc(hidden)]
     pub goal: Option<Goal>,
     /// True if node states and packets with one hash are compared, because a user's `Hash` may skip a field. Fingerprints
     /// are then local to the search, so it cannot have checkpoints, shards or workers.
-    #[doc(hidden)]
     pub compares_values: bool,
     /// Set if this process is one of several that make the search together. Its checkpoints are then whole levels.
     #[cfg(feature = "workers")]
-    #[doc(hidden)]
     pub workers: Option<Workers>,
 }
 
 impl SearchOptions {
     /// Returns whether this process makes the search together with others.
-    #[doc(hidden)]
     pub fn has_workers(&self) -> bool {
         cfg_select! {
             feature = "workers" => self.workers.is_some(),

@@ -264,7 +264,6 @@ pub fn serve(
 
 /// Like [`serve`], with the options of a search.
 #[cfg(feature = "stateright")]
-#[doc(hidden)]
 #[inline] // as the function that it calls
 pub fn serve_with(
     protocol: &'static dyn Implementation,

@@ -47,11 +47,9 @@ use plan::{help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
-#[doc(hidden)]
 pub use run::mutation;
 pub(crate) use run::session::{Regressions, SweepCommand};
 use run::{audit, bugs, campaign, explore, simulate, spread, world};
-#[doc(hidden)]
 pub use setup::manual::PAGES;
 pub use setup::{catalogue, reference};
 use setup::{completions, doctor, init, list, manual};

@@ -130,7 +130,6 @@ pub trait Orchestrated {
     fn nemesis_context(&mut self) -> NemesisContext;
 
     /// Reduces a fault to the part that the system can take at the moment.
-    #[doc(hidden)]
     fn admit(&mut self, fault: Fault) -> Option<Fault> {
         Some(fault)
     }

@@ -83,7 +83,6 @@ impl Family {
     }
 
     /// Returns whether some of its variants are power failures.
-    #[doc(hidden)]
     pub fn has_power_failures(&self) -> bool {
         self.needs.contains(&Capability::Disk)
             && self.needs.contains(&Capability::Kill)
@@ -98,7 +97,6 @@ impl Family {
     }
 
     /// Returns whether the user's programs carry out its faults.
-    #[doc(hidden)]
     pub fn is_user_defined(&self) -> bool {
         self.variants
             .iter()
@@ -106,7 +104,6 @@ impl Family {
     }
 
     /// Returns whether it is the built-in fault `membership`, or one of its variants.
-    #[doc(hidden)]
     pub fn changes_members(&self) -> bool {
         self.variants
             .iter()

@@ -37,7 +37,6 @@ mod own_fault;
 mod pace;
 mod packets;
 mod patience;
-#[doc(hidden)]
 pub mod recorded;
 mod scheduled;
 mod scheduler;
@@ -47,7 +46,6 @@ mod stored;
 mod targets;
 mod triggers;
 
-#[doc(hidden)]
 pub use added::add as enable_family;
 pub(crate) use context::Outcome;
 pub use context::{NemesisContext, Progress};
@@ -80,7 +78,6 @@ pub use packets::PacketFaults;
 pub use patience::RealTime;
 pub use scheduled::{ScheduledRound, Target};
 pub use scheduler::Nemesis;
-#[doc(hidden)]
 pub use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use shape::Shape;

@@ -58,7 +58,6 @@ pub struct NodeCoverage {
     #[serde(default, skip_serializing_if = "Value::is_nil")]
     pub(crate) error: Value,
     /// True if it refused all operations after the faults, as a follower does while its leader serves.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_standby: bool,
     /// The run that shows best that the node does not answer, if there is one.
@@ -134,7 +133,6 @@ impl Coverage {
     }
 
     /// Lists the nodes of one run at which all operations after the faults failed.
-    #[doc(hidden)]
     pub fn unrecovered_nodes(&self) -> impl Iterator<Item = (&NodeId, &NodeCoverage)> {
         self.nodes
             .iter()

@@ -55,7 +55,6 @@ pub struct Driven {
 }
 
 /// The clients and the nemesis of a run that can go on after its final operations.
-#[doc(hidden)]
 pub struct Driver {
     orchestrator: Orchestrator,
     timeout_us: u64,

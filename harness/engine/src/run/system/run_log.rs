@@ -51,13 +51,11 @@ impl RunLog {
     }
 
     /// Records when a client was given an operation. That begins later if the client has yet to start.
-    #[doc(hidden)]
     pub fn note_call(&mut self, process: u32, at_us: u64) {
         self.calls.push((process, at_us));
     }
 
     /// Returns those clients and times.
-    #[doc(hidden)]
     pub fn calls(&self) -> &[(u32, u64)] {
         &self.calls
     }
@@ -88,7 +86,6 @@ impl RunLog {
     }
 
     /// Extends the text of the last fault of a kind by what it has done.
-    #[doc(hidden)]
     pub fn add_detail(&mut self, kind: &str, detail: &str) {
         let mut events = self.events.iter_mut();
         if let Some(event) =
@@ -100,7 +97,6 @@ impl RunLog {
     }
 
     /// Adds that a node has made a call that was waited for. If something is held there, the history gets this text.
-    #[doc(hidden)]
     pub fn hold(&mut self, hold: Hold, text: &str) {
         if hold.thread_us + hold.connection_us > 0 {
             self.note(recorded::HOLD, text, recorded::hold_fields(hold.node));
@@ -109,11 +105,9 @@ impl RunLog {
     }
 
     /// The kind of the events that say what the audit has done or seen as the cluster's operator.
-    #[doc(hidden)]
     pub const OPERATOR: &str = recorded::OPERATOR;
 
     /// Adds such an event.
-    #[doc(hidden)]
     pub fn operator(&mut self, text: &str) {
         self.note(Self::OPERATOR, text, Value::Nil);
     }
@@ -132,7 +126,6 @@ impl RunLog {
     }
 
     /// Returns the holds so far.
-    #[doc(hidden)]
     pub fn holds(&self) -> &[Hold] {
         &self.holds
     }
@@ -169,7 +162,6 @@ impl RunLog {
     }
 
     /// Returns the faults, the holds, the events until all was healed, and some later ones, which move up by `delay_us`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_finals(
         &self,
