@@ -51,6 +51,11 @@ impl FromStr for Moment {
                 format!("write {text}s for a time, or /{text}/ for a log line that contains it")
             });
         }
+        if text.strip_suffix('s').is_some_and(is_decimal) {
+            return Err(
+                "a time has a digit before its point, and at most nine after it".to_owned(),
+            );
+        }
 
         let is_name = |name: &str| {
             name.bytes()
@@ -75,7 +80,8 @@ impl fmt::Display for Moment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Step(step) => write!(f, "{step}"),
-            Self::Time(time) => write!(f, "{}s", time.as_secs_f64()),
+            // `as_secs_f64` rounds twice, and would give 1.1400000000000001.
+            Self::Time(time) => write!(f, "{}s", time.as_nanos() as f64 / 1e9),
             Self::Failure => f.write_str("failure"),
             Self::Line { node, pattern } => {
                 write!(f, "{}/{pattern}/", node.as_deref().unwrap_or_default())
@@ -91,7 +97,9 @@ mod tests {
     #[test]
     fn moments_are_read_and_written() {
         for (text, written) in [
+            ("0", "0"),
             ("17", "17"),
+            ("1.14s", "1.14s"),
             ("2.5s", "2.5s"),
             ("1500 ms", "1.5s"),
             ("2500123us", "2.500123s"),
@@ -106,6 +114,7 @@ mod tests {
             assert_eq!(written.parse(), Ok(moment));
         }
         assert!("2.5".parse::<Moment>().unwrap_err().contains("2.5s"));
+        assert!(".5s".parse::<Moment>().unwrap_err().contains("digit"));
         "//".parse::<Moment>().unwrap_err();
     }
 }

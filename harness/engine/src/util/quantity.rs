@@ -2,21 +2,12 @@
 
 use std::time::Duration;
 
+use bytesize::ByteSize;
+
 /// Why a text is not a quantity.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct NotAQuantity(String);
-
-/// The units of a duration, with their nanoseconds.
-const TIME_UNITS: [(&str, f64); 7] = [
-    ("ns", 1.0),
-    ("us", 1e3),
-    ("µs", 1e3),
-    ("ms", 1e6),
-    ("s", 1e9),
-    ("m", 60e9),
-    ("h", 3600e9),
-];
 
 /// Parses a duration: `500ms`, `0.5s`, `1m30s`, `5h`. A bare number is seconds.
 pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
@@ -31,52 +22,21 @@ pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
 
 /// Parses a duration where a bare number means something else.
 pub fn duration_with_unit(text: &str) -> Option<Duration> {
-    let (mut rest, mut total) = (text, Duration::ZERO);
-    loop {
-        let (number, more) =
-            rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);
-        let more = more.trim_start();
-        let (unit, more) = more.split_at(
-            more.find(|it: char| !it.is_alphabetic())
-                .unwrap_or(more.len()),
-        );
-        let (_, scale) = TIME_UNITS.iter().find(|(name, _)| *name == unit)?;
-        let seconds = number.parse::<f64>().ok()? * scale / 1e9;
-        total = total.checked_add(Duration::try_from_secs_f64(seconds).ok()?)?;
-
-        rest = more;
-        if rest.is_empty() {
-            return Some(total);
-        }
-    }
+    // humantime lets zero go without a unit.
+    humantime::parse_duration(text).ok().filter(|_| text != "0")
 }
 
-/// Parses a size in memory: `64KiB`, `512MiB`, `2GiB`.
+/// Parses a size in memory: `512MiB`, `1.5GiB`, `2GB`. It needs a unit, because nobody means bytes by `512`.
 pub fn bytes(text: &str) -> Result<usize, NotAQuantity> {
-    let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)];
-    scaled(text, &units, "a memory size", "2GiB")
-}
-
-fn scaled<T: TryFrom<u64>>(
-    text: &str,
-    units: &[(&str, u64)],
-    what: &str,
-    example: &str,
-) -> Result<T, NotAQuantity> {
-    let quantity = || {
-        let digits = text.find(|letter: char| !letter.is_ascii_digit())?;
-        let (number, unit) = text.split_at(digits);
-        let (_, scale) = units.iter().find(|(name, _)| *name == unit)?;
-        let quantity = number.parse::<u64>().ok()?.checked_mul(*scale)?;
-        T::try_from(quantity).ok()
-    };
-    quantity().ok_or_else(|| {
-        let units: Vec<_> = units.iter().map(|(name, _)| *name).collect();
-        let units = units.join(", ");
-        NotAQuantity(format!(
-            "`{text}` is not {what}; expected a whole number and a unit ({units}), such as {example}"
-        ))
-    })
+    let size = text.parse::<ByteSize>().ok();
+    size.filter(|_| text.ends_with(char::is_alphabetic))
+        .and_then(|size| isize::try_from(size.as_u64()).ok())
+        .map(isize::cast_unsigned)
+        .ok_or_else(|| {
+            NotAQuantity(format!(
+                "`{text}` is not a memory size; expected a number and a unit, such as 512MiB or 2GB"
+            ))
+        })
 }
 
 /// Formats a large count with commas: `1,234,567`.
@@ -113,16 +73,24 @@ mod tests {
         assert_eq!(duration("10m"), Ok(Duration::from_secs(600)));
         assert_eq!(bytes("2GiB"), Ok(2 << 30));
         assert_eq!(bytes("64KiB"), Ok(65_536));
+        assert_eq!(bytes("1.5GiB"), Ok(3 << 29));
+        assert_eq!(bytes("2GB"), Ok(2_000_000_000));
+        for text in ["", "GiB", "-1GiB", "2 apples", "99999999999999GiB"] {
+            assert!(bytes(text).is_err(), "{text}");
+        }
+
+        assert_eq!(duration("0.5s"), Ok(Duration::from_millis(500)));
+        assert_eq!(duration("2d"), duration("48h"));
         let too_much = "99999999999999999999s";
-        for text in ["90", "1.5m", "1m30s", "90 s", "90000000us"] {
+        for text in ["90", "1.5m", "1m30s", "90 s", "1min 30s", "90000000us"] {
             assert_eq!(duration(text), Ok(Duration::from_secs(90)), "{text}");
         }
-        for text in ["", "s", "1m30", "1..5s", "-1s", "5d", too_much] {
+        for text in ["", "s", "1m30", "1..5s", "-1s", "5x", too_much] {
             assert!(duration(text).is_err(), "{text}");
         }
         assert_eq!(
-            bytes("2GB").unwrap_err().to_string(),
-            "`2GB` is not a memory size; expected a whole number and a unit (KiB, MiB, GiB), such as 2GiB"
+            bytes("512").unwrap_err().to_string(),
+            "`512` is not a memory size; expected a number and a unit, such as 512MiB or 2GB"
         );
     }
 
