@@ -18,23 +18,13 @@ const LOG_LINES: usize = 8;
 /// The number of bytes at the end of a log in which these lines are searched.
 const LOG_BYTES: usize = 4_000;
 
-/// Removes ANSI colour codes, and those that erase the rest of the line.
+/// Removes colours and the other escape sequences of a terminal.
 pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {
-    if !line.contains('\x1b') {
-        return line.into();
+    if line.contains('\x1b') {
+        anstream::adapter::strip_str(line).to_string().into()
+    } else {
+        line.into()
     }
-
-    let mut pieces = line.split("\x1b[");
-    let mut text = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        let rest =
-            piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';');
-        match rest.strip_prefix(['m', 'K']) {
-            Some(rest) => text += rest,
-            None => text += &format!("\x1b[{piece}"),
-        }
-    }
-    text.into()
 }
 
 /// Explains why a program could not be started, and what to do.

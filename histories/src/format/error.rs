@@ -137,6 +137,11 @@ pub enum NotGuessed {
         /// The line of the first such byte.
         line: usize,
     },
+    /// The text begins with a line that its format does not have, as when it was copied from an issue.
+    #[error(
+        "the file starts with a code fence or a comment; remove the lines that are no part of the history"
+    )]
+    Remark,
     /// The text is not in a known format.
     #[error(
         "unknown history format (the file starts with `{beginning}`); use `--format` with one of {}",

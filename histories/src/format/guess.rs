@@ -66,9 +66,13 @@ impl Format {
                 Ok(Self::Edn)
             }
             Some(_) if has_log_line(text) => Ok(Self::JepsenLog),
+            Some('`') if characters.as_str().starts_with("``") => Err(NotGuessed::Remark),
             Some('r' | 'w') if transactions::is_plume(text) => Ok(Self::Plume),
             Some('r' | 'w') if transactions::is_awdit(text) => Ok(Self::Awdit),
             Some(_) if table::is_table(text) => Ok(Self::Table),
+            Some('#' | '/') if characters.as_str().starts_with([' ', '/']) => {
+                Err(NotGuessed::Remark)
+            }
             Some(_) => Err(NotGuessed::Unknown {
                 beginning: text
                     .trim_start()
@@ -209,6 +213,9 @@ mod tests {
             Format::guess(b"{\"a\": \xff}"),
             Err(NotGuessed::NotUtf8 { line: 1 })
         );
+        for remark in ["```csv\nprocess,type,f\n", "// May 2nd\n{", "# May 2nd\n{"] {
+            assert_eq!(Format::guess(remark.as_bytes()), Err(NotGuessed::Remark));
+        }
         let unknown = Format::guess(b"once upon a time\nthere was");
         let beginning = "once upon a time".to_owned();
         assert_eq!(unknown, Err(NotGuessed::Unknown { beginning }));
