@@ -10,7 +10,7 @@
 //!
 //! With `default-features = false`, a first build is much shorter. `audit-core` leaves out `databases` (clients for SQL
 //! and S3), `fuse` (disk faults in real time) and `workers` (exploration on many machines); `audit` and `cli` include them.
-//! The other features are `html` (pages that draw a simulated failure), `models` (dates in history files), `stateright`
+//! The other features are `html` (pages that draw a simulated failure), `models` (dates and colours in history files), `stateright`
 //! and `columnar`. If you only check histories, depend on `tribunal-checkers` instead.
 //!
 //! # The model

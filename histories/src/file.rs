@@ -11,6 +11,8 @@ use std::path::{Path, PathBuf};
 
 use tempfile::{Builder, NamedTempFile};
 
+use crate::format::decode;
+
 /// The permissions of new files, before the umask is applied.
 const READ_WRITE: u32 = 0o666;
 const EXECUTABLE: u32 = 0o777;
@@ -195,9 +197,8 @@ pub fn update<E: From<io::Error>>(
     change: impl FnOnce(&str) -> Result<String, E>,
 ) -> Result<bool, E> {
     let existed = path.symlink_metadata().is_ok();
-    let mut file = lock(path)?;
-    let mut before = String::new();
-    file.read_to_string(&mut before)?;
+    let file = lock(path)?;
+    let before = io::read_to_string(decode::utf8(&file))?;
 
     let updated = change(&before).and_then(|after| {
         if after != before {

@@ -47,7 +47,6 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
-use decode::Utf8;
 use decorated::{Decoration, Undecorated};
 pub use error::{LoadError, NotGuessed, ReadError, Truncation};
 #[doc(hidden)]
@@ -138,8 +137,10 @@ pub fn open_growing<'a>(
     format: Option<Format>,
 ) -> Result<Growing<'a>, LoadError> {
     let failed = |source| ReadError::Io { line: 1, source };
-    let mut text = Utf8::new(input).map_err(failed)?;
-    let decoration = Decoration::of(text.fill_buf().map_err(failed)?);
+    let mut text = decode::log(input).map_err(failed)?;
+    let arrived = arrived(&mut text).map_err(failed)?;
+    let decoration = Decoration::of(&arrived);
+    let text = io::Cursor::new(arrived).chain(text);
     let mut text: Box<dyn BufRead> = match decoration {
         Some(decoration) => Box::new(Undecorated::new(text, decoration)),
         None => Box::new(text),
@@ -153,6 +154,24 @@ pub fn open_growing<'a>(
         format,
         origin,
     })
+}
+
+/// Consumes and returns what has arrived of a text. The decoder first returns only the bytes in which it has looked for
+/// a byte-order mark.
+fn arrived(text: &mut impl BufRead) -> io::Result<Vec<u8>> {
+    const MARK_BYTES: usize = 3;
+
+    let mut arrived = Vec::new();
+    while arrived.len() <= MARK_BYTES {
+        let bytes = text.fill_buf()?;
+        if bytes.is_empty() {
+            break;
+        }
+        arrived.extend_from_slice(bytes);
+        let count = bytes.len();
+        text.consume(count);
+    }
+    Ok(arrived)
 }
 
 /// A history that was loaded from a file.
@@ -243,7 +262,7 @@ pub fn read_with_hints(
 
 /// Returns the beginning and the rest of an input, in UTF-8 and without what a terminal added.
 fn plain_text(input: &mut dyn BufRead) -> io::Result<(Vec<u8>, Box<dyn BufRead + '_>)> {
-    let mut input = Utf8::new(input)?;
+    let mut input = decode::log(input)?;
     let sample = sample_of(&mut input)?;
     let Some(decoration) = Decoration::of(&sample) else {
         return Ok((sample, Box::new(input)));

@@ -22,16 +22,14 @@ fn read_all_ways(bytes: &[u8]) {
     let formats = Format::ALL.into_iter().map(Some).chain([None]);
     for format in formats {
         if let Err(error) = read_history(bytes, format, BuildOptions::default()) {
-            // Broken UTF-16 has always had the exit code of a read error.
-            let is_utf16 = error.to_string().contains("UTF-16");
-            assert!(!error.is_io() || is_utf16, "{error}");
+            assert!(!error.is_io(), "{error}");
             assert!(!error.to_string().is_empty());
         }
     }
 }
 
 #[test]
-fn half_a_character_of_utf16_names_its_cause() {
+fn half_a_character_of_utf16_is_no_read_error() {
     read_all_ways(b"\xff\xfe{\0p");
 }
 

@@ -8,14 +8,12 @@
     )
 )]
 
-use std::fs::File;
-use std::io::{self, BufReader};
 use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::Map;
 use tribunal_checkers::properties::events::rules;
-use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::format::decode;
 use tribunal_histories::protocol_events::Protocol;
 
 use super::built_in;
@@ -98,18 +96,16 @@ pub fn log_patterns(path: &Path, protocol: Protocol) -> Result<LogPatterns, Stri
     let text = match path.to_str().and_then(built_in::patterns) {
         // A file called `etcd` is probably the server.
         Some(text) => text.to_owned(),
-        None => File::open(path)
-            .and_then(|file| io::read_to_string(Utf8::new(BufReader::new(file))?))
-            .map_err(|error| {
-                let mut names = built_in::names();
-                names.retain(|name| !name.contains('/') && built_in::patterns(name).is_some());
-                names.extend(built_in::PATTERNS_ONLY);
-                format!(
-                    "cannot read {}: {error}; --patterns takes a TOML file, or one of {}",
-                    path.display(),
-                    names.join(", ")
-                )
-            })?,
+        None => decode::read_to_string(path).map_err(|error| {
+            let mut names = built_in::names();
+            names.retain(|name| !name.contains('/') && built_in::patterns(name).is_some());
+            names.extend(built_in::PATTERNS_ONLY);
+            format!(
+                "cannot read {}: {error}; --patterns takes a TOML file, or one of {}",
+                path.display(),
+                names.join(", ")
+            )
+        })?,
     };
     let source = Source {
         text,

@@ -8,6 +8,7 @@ use std::path::Path;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use tribunal_engine::util::quantity::{grouped, size};
+use tribunal_histories::format::decode;
 
 use super::error::ConfigError;
 
@@ -41,7 +42,7 @@ const FREE_TABLES: [&str; 6] = [
 
 pub(super) fn read_file(path: impl AsRef<Path>) -> io::Result<String> {
     let mut text = String::new();
-    File::open(path)?
+    decode::utf8(File::open(path)?)
         .take(FILE_BYTES_MAX + 1)
         .read_to_string(&mut text)?;
     if text.len() as u64 > FILE_BYTES_MAX {

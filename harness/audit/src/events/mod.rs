@@ -21,7 +21,7 @@ use tribunal_engine::judge::Judged;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::EventSource;
 use tribunal_histories::NodeId;
-use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::format::decode;
 use tribunal_histories::protocol_events::{Protocol, has_event};
 
 pub(crate) use self::pattern::EventPattern;
@@ -173,7 +173,7 @@ pub(crate) fn abbreviate(line: &str) -> Option<String> {
 /// Returns a line of a file for a report. A pipe cannot be read again.
 pub fn quote_line(path: &Path, line: u64) -> Option<String> {
     let file = path.is_file().then(|| File::open(path))?.ok()?;
-    let mut lines = Utf8::new(decompressed(file).ok()?).ok()?.split(b'\n');
+    let mut lines = decode::log(decompressed(file).ok()?).ok()?.split(b'\n');
     let bytes = lines
         .nth(usize::try_from(line).ok()?.checked_sub(1)?)?
         .ok()?;

@@ -34,7 +34,7 @@ impl Plan {
             parts.push(format!("--image {}", quoted(image)));
         }
         if let Some(bytes) = choices.image_bytes_max {
-            parts.push(format!("--max-image-size {}KiB", bytes >> 10));
+            parts.push(format!("--max-image-size {}KiB", bytes.div_ceil(1 << 10)));
         }
         for name in &choices.templates {
             parts.push(format!("--template {}", quoted(name)));

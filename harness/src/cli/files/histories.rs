@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::file;
 use tribunal_histories::format::EDN_COMMENT;
-use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::format::decode;
 use tribunal_histories::format::{
     self, Alternatives, Control, Hints, LoadError, ReadError, Reading, Rereading,
 };
@@ -91,10 +91,11 @@ pub(crate) fn load(
 
 /// Empties the lines that match, so that the others keep their numbers.
 fn without_lines(input: impl BufRead, regex: &Regex) -> Result<Vec<u8>, Failure> {
-    let failed = |error: io::Error| Failure::io(format!("cannot read the file: {error}"));
+    let failed = |line, source| LoadError::from(ReadError::Io { line, source });
     let (mut text, mut count) = (Vec::new(), 0);
-    for line in Utf8::new(input).map_err(failed)?.split(b'\n') {
-        let line = line.map_err(failed)?;
+    let input = decode::log(input).map_err(|error| failed(1, error))?;
+    for (number, line) in (1..).zip(input.split(b'\n')) {
+        let line = line.map_err(|error| failed(number, error))?;
         if regex.is_match(&String::from_utf8_lossy(&line)) {
             count += 1;
         } else {

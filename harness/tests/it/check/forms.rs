@@ -153,8 +153,9 @@ fn windows_writes_utf_16() {
         .map(|letter| u8::try_from(letter).unwrap())
         .collect();
     check(&little, "register")
-        .with(1)
-        .says("read returned \"é\"");
+        .with(64)
+        .says("UTF-16 without a byte-order mark");
+    check(&marked, "register --follow --follow-idle 300ms").with(1);
     check(marked, "register")
         .with(1)
         .says("read returned \"é\"");

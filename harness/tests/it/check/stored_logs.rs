@@ -234,7 +234,7 @@ fn patterns_apply_to_stored_logs() {
          1 replay => n1-1 | a: won
          0 check -m raft late.log --patterns p.toml => 1 line left out
          2 check -m raft good.log --patterns require.toml => “vote-once” never had anything to check
-         0 check -m raft cr.log --patterns p.toml => from 2 nodes
+         74 check -m raft cr.log --patterns p.toml => a carriage return alone
          64 check -m zab good.log --patterns p.toml => use --model raft
          64 check -m raft good.log --patterns redis => one of ceph, etcd, nats
          64 check -m raft good.log --patterns etcd => no line matched the patterns of etcd

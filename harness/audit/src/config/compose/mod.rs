@@ -73,9 +73,9 @@ pub(super) fn is_compose(path: &Path) -> bool {
         .is_some_and(|it| it == "yaml" || it == "yml")
 }
 
-/// Returns a text without what editors on Windows add.
+/// Returns a text without the line ends of Windows.
 fn plain(text: &str) -> String {
-    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+    text.replace("\r\n", "\n")
 }
 
 /// Reads the file at `path`, which is in the folder `here`.

@@ -55,7 +55,7 @@ volumes:
 
 fn read(text: &str) -> Result<Settings, String> {
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join(".env"), "STORE_TAG=1\r\n").unwrap();
+    fs::write(folder.path().join(".env"), "\u{feff}STORE_TAG=1\r\n").unwrap();
     fs::write(folder.path().join("db.env"), "PORT=\"7\"\r\nMODE=slow\r\n").unwrap();
     let settings = Settings::parse(folder.path().join("compose.yaml"), text.to_owned());
     settings.map_err(|error| error.replace(&format!("{}/", folder.path().display()), ""))
@@ -71,10 +71,7 @@ fn different_spellings_give_the_same_groups() {
     };
     assert!(groups(PLAIN).contains("\"#{{x}}\""));
     assert_eq!(groups(FANCY), groups(PLAIN));
-    assert_eq!(
-        groups(&format!("\u{feff}{}", FANCY.replace('\n', "\r\n"))),
-        groups(PLAIN)
-    );
+    assert_eq!(groups(&FANCY.replace('\n', "\r\n")), groups(PLAIN));
 }
 
 #[test]

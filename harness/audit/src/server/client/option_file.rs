@@ -1,7 +1,11 @@
 //! Reads the INI files of MySQL's and AWS's tools, and their environment variables.
 
+use std::env;
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::{env, fs, io};
+
+use tribunal_histories::format::decode;
 
 /// MySQL's limit for files that include each other.
 const INCLUDE_DEPTH_MAX: usize = 10;
@@ -23,25 +27,19 @@ pub(super) fn read(path: &Path, sections: &[&str]) -> Result<Entries, String> {
 }
 
 fn read_nested(path: &Path, sections: &[&str], depth: usize) -> Result<Entries, String> {
-    let bytes = match fs::read(path) {
-        Ok(bytes) if depth <= INCLUDE_DEPTH_MAX => bytes,
+    let mut bytes = Vec::new();
+    match File::open(path).and_then(|file| decode::utf8(file).read_to_end(&mut bytes)) {
+        Ok(_) if depth <= INCLUDE_DEPTH_MAX => {}
         Ok(_) => return Err(format!("{} includes itself", path.display())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         // The system's files include those with the server's secrets.
         Err(error)
-            if error.kind() == io::ErrorKind::PermissionDenied && path.starts_with("/etc") =>
-        {
-            Vec::new()
-        }
+            if error.kind() == io::ErrorKind::PermissionDenied && path.starts_with("/etc") => {}
         Err(error) => return Err(format!("cannot read {}: {error}", path.display())),
-    };
+    }
 
     let (mut entries, mut is_inside) = (Entries::new(), false);
-    for line in String::from_utf8_lossy(&bytes)
-        .trim_start_matches('\u{feff}')
-        .lines()
-        .map(str::trim)
-    {
+    for line in String::from_utf8_lossy(&bytes).lines().map(str::trim) {
         if line.starts_with('!') {
             for file in included(line) {
                 entries.extend(read_nested(&file, sections, depth + 1)?);

@@ -21,14 +21,15 @@
 //! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has
 //! the lowest version that its entries need.
 
+use std::io;
 use std::ops::Range;
 use std::path::Path;
-use std::{fs, io};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use tribunal_histories::History;
+use tribunal_histories::format::decode;
 
 use super::{Injected, Needs, Regression};
 use crate::plan::nemesis::{DiskLoss, Fault, NodeNames};
@@ -52,7 +53,7 @@ const SECONDS_MAX: f64 = 1e6;
 
 /// Reads the entries of a file. One that does not exist has none.
 pub fn read(path: &Path) -> Result<Vec<Regression>> {
-    let entries = match fs::read_to_string(path) {
+    let entries = match decode::read_to_string(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error.into()),
         Ok(text) => parse(&text),
@@ -68,8 +69,7 @@ pub fn read_script(path: &Path) -> Option<Script> {
 
 /// Splits a text at line breaks of any convention: LF, CRLF or CR.
 fn lines(text: &str) -> Vec<&str> {
-    let lines = text.trim_start_matches('\u{feff}').lines();
-    lines
+    text.lines()
         .flat_map(|line| line.trim_end_matches('\r').split('\r'))
         .collect()
 }

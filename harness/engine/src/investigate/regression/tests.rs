@@ -33,12 +33,20 @@ fn entry(text: &str) -> Regression {
 fn an_entry_survives_writing_and_editors() {
     let text = file::render(&entry(ENTRY), &History::default(), NodeNames::FromOne);
     assert_eq!(entry(&text), entry(ENTRY));
-    assert_eq!(
-        entry(&format!("\u{feff}{}", text.replace('\n', " \r\n"))),
-        entry(ENTRY)
-    );
+    assert_eq!(entry(&text.replace('\n', " \r\n")), entry(ENTRY));
     assert_eq!(entry(&ENTRY.replace('\n', "\r")), entry(ENTRY));
     assert_eq!(entry(ENTRY).script.unwrap().faults[1].0, 350_001);
+}
+
+#[test]
+fn a_file_may_have_a_byte_order_mark() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join(file::NAME);
+    std::fs::write(&path, format!("\u{feff}{ENTRY}")).unwrap();
+
+    assert_eq!(file::read(&path).unwrap(), [entry(ENTRY)]);
+    assert!(file::add(&path, ENTRY, Some("known")).unwrap());
+    assert_eq!(file::read(&path).unwrap().len(), 1);
 }
 
 #[test]

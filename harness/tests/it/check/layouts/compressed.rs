@@ -56,8 +56,3 @@ fn checksums_are_verified() {
 fn an_unsupported_method_is_named() {
     Place::with("h", b"PK\x03\x04").run_all("64 check h -m kv => zip compression");
 }
-
-#[test]
-fn broken_utf16_is_a_read_error_unlike_broken_compression() {
-    Place::with("h", b"\xff\xfe{\0\0\xd8}\0").run_all("74 check h -m kv => UTF-16");
-}

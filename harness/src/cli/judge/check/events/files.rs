@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use tribunal_audit::stored_logs::{Chronology, Lines, LogPatterns};
-use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::format::decode;
 use tribunal_histories::{Digest, Order};
 use tribunal_report::progress::note;
 
@@ -71,7 +71,7 @@ pub(super) fn open(
             "it is a tar archive; unpack it, and name the folder",
         ));
     }
-    Ok(Lines::new(Utf8::new(allowance.limit(input))?, part))
+    Ok(Lines::new(decode::log(allowance.limit(input))?, part))
 }
 
 /// Returns the files and the folders in a folder, without hidden ones.
