@@ -148,7 +148,7 @@ pub(crate) struct Args {
     pub(super) deep_states: Option<usize>,
 
     /// State-space reductions: `all`, `none`, a list of nodes, absorb, moot, inert and history, or `-NAME` for all
-    /// except that one. `order` is deprecated, and has no effect
+    /// except that one. `order` is accepted, and has no effect
     #[arg(long, value_name = "NAMES", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
     pub(super) reduce: Reductions,
 
