@@ -39,20 +39,8 @@ pub(super) fn is_misspelling(key: &str, field: &str) -> bool {
     }
 
     let key = normalized(key);
-    (is_within_one_edit(key.as_bytes(), field.as_bytes()) || is_abbreviation(&key, field))
+    (strsim::osa_distance(&key, field) <= 1 || is_abbreviation(&key, field))
         && !ORDINARY_WORDS.contains(&&*key)
-}
-
-/// An edit adds, removes or replaces a letter, or swaps two neighbours.
-fn is_within_one_edit(one: &[u8], other: &[u8]) -> bool {
-    match (one, other) {
-        ([a, one @ ..], [b, other @ ..]) if a == b => is_within_one_edit(one, other),
-        ([a, b, one @ ..], [c, d, other @ ..]) if (a, b) == (d, c) && one == other => true,
-        ([_, rest @ ..], [_, other_rest @ ..]) => {
-            rest == other_rest || rest == other || one == other_rest
-        }
-        _ => one.len() + other.len() <= 1,
-    }
 }
 
 fn is_abbreviation(key: &str, field: &str) -> bool {

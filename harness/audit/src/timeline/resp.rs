@@ -1,4 +1,7 @@
-//! Reads RESP, the protocol of Redis.
+//! Reads RESP, the protocol of Redis, in both of its versions.
+//!
+//! A write may end in the middle of a value. The decoder of `redis-protocol` then returns nothing, but a timeline should
+//! still show `SET x …`.
 
 use tribunal_engine::util::quantity::counted;
 

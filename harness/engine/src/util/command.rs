@@ -44,7 +44,8 @@ pub fn flags_text(flags: &[(&str, String)]) -> String {
     Vec::from_iter(flags.iter().map(text)).join(" ")
 }
 
-/// Quotes an argument for the shell, if it needs quotes.
+/// Quotes an argument for the shell, if it needs quotes. `shell_words::quote` would leave `{a,b}` and `!` to an interactive
+/// shell, and quote each `name=value`.
 pub fn quoted(text: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+:@=".contains(letter);
     if !text.is_empty() && text.chars().all(plain) {

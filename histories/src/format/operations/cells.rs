@@ -1,4 +1,7 @@
 //! Splits a line of a table into cells, and reads their values.
+//!
+//! Tables are also typed and printed: `1, put, "a, b"` has three cells, and any number of blanks may be the separator.
+//! `csv-core` reads neither, because it takes a quote after a blank for text, and has a separator of one byte.
 
 use crate::value::Value;
 

@@ -18,7 +18,7 @@ const LEVELS: &[&str] = &[
     "dbg", "inf", "wrn", "err", "stdout", "stderr",
 ];
 
-pub(super) const MONTHS: [&str; 12] = [
+const MONTHS: [&str; 12] = [
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
 ];
 const DATE_WORDS: &[&str] = &[

@@ -6,8 +6,10 @@
 //! | `Jan  2 03:04:05 …`, `I0102 03:04:05.600000 …` | syslog, glog |
 //! | `{"ts":1735787045.6,…}`, `{…,"time":"2025-01-02T03:04:05Z"}` | JSON |
 
+use chrono::format::{Fixed, Item, Parsed, parse_and_remainder};
+use chrono::{Month, NaiveDate, NaiveTime};
+
 use super::envelope::Line;
-use super::prefix::MONTHS;
 
 /// A time that begins later in a line belongs to its message.
 const PREFIX_BYTES_MAX: usize = 120;
@@ -19,6 +21,9 @@ const JSON_KEYS: [&str; 5] = [
     "\"@timestamp\"",
     "\"__REALTIME_TIMESTAMP\"",
 ];
+
+/// The year of dates without one. It has a 29 February.
+const ANY_YEAR: u32 = 2000;
 
 const NANOSECOND_DIGITS: usize = 9;
 const MICROSECOND_DIGITS: usize = 6;
@@ -47,46 +52,46 @@ fn digits(text: &str) -> (&str, &str) {
     )
 }
 
-fn two_digits(text: &str, at: usize) -> Option<i64> {
-    text.get(at..at + 2)?.parse::<u8>().ok().map(i64::from)
-}
-
-/// Returns a number that rises with the date at the end of a text.
-fn day(text: &str) -> Option<i64> {
+/// Returns the date at the end of a text.
+fn date(text: &str) -> Option<NaiveDate> {
     let mut words = text
         .trim_end_matches(['T', ' ', '_'])
         .rsplit(|it: char| !it.is_alphanumeric())
         .filter(|it| !it.is_empty());
+    let ymd = |year: u32, month, day| NaiveDate::from_ymd_opt(year.try_into().ok()?, month, day);
+
     let last = words.next()?;
-    if let Some(date) = last.strip_prefix(['I', 'W', 'E', 'F']) {
-        return Some(
-            two_digits(date, date.len().checked_sub(4)?)? * 31 + two_digits(date, date.len() - 2)?,
+    if let Some(glog) = last.strip_prefix(['I', 'W', 'E', 'F']) {
+        let number: u32 = glog.parse().ok()?;
+        return ymd(
+            ANY_YEAR.max(number / 10_000),
+            number / 100 % 100,
+            number % 100,
         );
     }
 
-    let (last, month) = (last.parse::<u16>().ok()?, words.next()?);
-    let first = words
-        .next()
-        .and_then(|it| it.parse::<u16>().ok())
-        .unwrap_or(0);
-    let (month, year, day) = match (1..).zip(MONTHS).find(|(_, name)| *name == month) {
-        Some((month, _)) if last > 31 => (month, last, first),
-        Some((month, _)) => (month, 0, last),
-        None => (month.parse::<u16>().ok()?, first.max(last), first.min(last)),
-    };
-    Some((i64::from(year) * 12 + i64::from(month)) * 31 + i64::from(day))
+    let (last, middle): (u32, _) = (last.parse().ok()?, words.next()?);
+    let first = words.next().and_then(|it| it.parse().ok()).unwrap_or(0);
+    match middle.parse::<Month>() {
+        Ok(month) if last > 31 => ymd(last, month.number_from_month(), first),
+        Ok(month) => ymd(ANY_YEAR, month.number_from_month(), last),
+        Err(_) => {
+            let (year, middle, outer) = (first.max(last), middle.parse().ok()?, first.min(last));
+            ymd(year, middle, outer).or_else(|| ymd(year, outer, middle))
+        }
+    }
 }
 
 /// Returns the seconds of a zone such as `+01:00` or ` -0800`.
 fn offset(text: &str) -> Option<i64> {
-    let text = text.strip_prefix(' ').unwrap_or(text);
-    let zone = text.strip_prefix(['+', '-'])?;
-    let seconds = two_digits(zone, 0)? * 3600 + two_digits(zone, 2).or(two_digits(zone, 3))? * 60;
-    Some(if text.starts_with('-') {
-        -seconds
-    } else {
-        seconds
-    })
+    let mut parsed = Parsed::new();
+    parse_and_remainder(
+        &mut parsed,
+        text,
+        [Item::Fixed(Fixed::TimezoneOffset)].iter(),
+    )
+    .ok()?;
+    parsed.offset().map(i64::from)
 }
 
 impl Timestamp {
@@ -111,16 +116,11 @@ impl Timestamp {
     fn of_clock(text: &str) -> Option<Self> {
         let colons = text[..text.floor_char_boundary(PREFIX_BYTES_MAX)].match_indices(':');
         colons.into_iter().find_map(|(colon, _)| {
-            let start = colon
-                .checked_sub(2)
-                .filter(|_| text.get(colon + 3..colon + 4) == Some(":"))?;
-            let clock = two_digits(text, start)? * 3600
-                + two_digits(text, colon + 1)? * 60
-                + two_digits(text, colon + 4)?;
-            Some(Self::new(
-                day(&text[..start]).unwrap_or(0) * 86_400 + clock,
-                &text[colon + 6..],
-            ))
+            let (before, clock) = text.split_at_checked(colon.checked_sub(2)?)?;
+            let (clock, rest) = clock.split_at_checked("00:00:00".len())?;
+            let clock = NaiveTime::parse_from_str(clock, "%H:%M:%S").ok()?;
+            let moment = date(before).unwrap_or_default().and_time(clock);
+            Some(Self::new(moment.and_utc().timestamp(), rest))
         })
     }
 
@@ -154,6 +154,8 @@ mod tests {
                 "[2025/10/26 02:30:00.000 +02:00]",
                 "[2025/10/26 02:10:00.000 +01:00]",
             ),
+            ("2025-03-01T00:30:00Z a", "2025-02-28T23:30:00-02:00 a"),
+            ("12/30/2025 23:00:00 a", "12/31/2025 01:00:00 a"),
             ("[2025-01-02 03:04:05,09]", "[2025-01-02 03:04:05,1]"),
             ("Jan 31 23:00:00 a", "Feb  1 01:00:00 a"),
             (
