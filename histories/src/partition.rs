@@ -107,7 +107,8 @@ pub struct Tuples {
     pairs: u64,
     /// True if a value can only be a tuple: `[key nil]`, or a compare-and-set with two values after the key.
     is_sure: bool,
-    is_refuted: bool,
+    /// The number of the other values. A few of them are damaged lines, and do not turn all keys into one.
+    others: u64,
 }
 
 impl Tuples {
@@ -119,7 +120,7 @@ impl Tuples {
             _ => None,
         };
         let Some(second) = found.filter(|_| function != "txn") else {
-            self.is_refuted = true;
+            self.others += 1;
             return;
         };
         self.pairs += 1;
@@ -127,12 +128,12 @@ impl Tuples {
         self.is_sure |= second.is_nil() || (has_two && is_cas(function));
     }
 
-    /// Returns whether all values are tuples. Returns `None` if the values seen so far allow both.
+    /// Returns whether the values are meant as tuples. Returns `None` if the values seen so far allow both.
     pub fn are_keys(self) -> Option<bool> {
-        if self.is_refuted {
+        if self.others > self.pairs + 1 {
             return Some(false);
         }
-        self.is_sure.then_some(true)
+        (self.is_sure && self.pairs > self.others).then_some(true)
     }
 }
 
@@ -214,18 +215,22 @@ impl<E, F: FnMut(&mut EventRecord) -> Result<(), E>> Partitioner<F> {
 
 impl History {
     /// Counts the invocations whose value is a `[key value]` tuple, as `jepsen.independent` creates them. Returns 0
-    /// unless all values look like tuples and at least one can be nothing else.
+    /// unless most values look like tuples and at least one can be nothing else.
     pub fn tuples(&self) -> u64 {
         let mut tuples = Tuples::default();
         for position in self.invocations() {
             let event = &self.events()[position];
             let (key, value) = (self.value(event.key), self.value(event.value));
             tuples.look(self.function(event.function), &key, &value);
-            if tuples.is_refuted {
+            if tuples.are_keys() == Some(false) {
                 return 0;
             }
         }
-        if tuples.is_sure { tuples.pairs } else { 0 }
+        if tuples.are_keys() == Some(true) {
+            tuples.pairs
+        } else {
+            0
+        }
     }
 
     /// Tells objects apart by a function, which sets the keys of events and may also set their values. If the function
@@ -339,9 +344,19 @@ mod tests {
         assert_eq!(tuples(&[("cas", "[7,3,4]")]), Some(true));
         // Values that are lists themselves, and a compare-and-set of a single register.
         assert_eq!(tuples(&[("write", "[7,3]"), ("cas", "[3,4]")]), None);
-        assert_eq!(tuples(&[("write", "[7,3]"), ("read", "null")]), Some(false));
-        assert_eq!(tuples(&[("txn", "[[\"r\",1,null]]")]), Some(false));
-        assert_eq!(tuples(&[("read", "[[1],null]")]), Some(false));
+        for other in [
+            ("read", "null"),
+            ("txn", "[[\"r\",1,null]]"),
+            ("read", "[[1],null]"),
+        ] {
+            assert_eq!(tuples(&[other, other]), Some(false));
+            // A single such line may be damaged.
+            assert_eq!(tuples(&[other, ("write", "[7,3]")]), None);
+            assert_eq!(
+                tuples(&[other, ("write", "[7,3]"), ("read", "[7,null]")]),
+                Some(true)
+            );
+        }
     }
 
     #[test]

@@ -12,6 +12,9 @@ use crate::{NodeSet, Role, Value};
 
 const FIELD_COUNT: usize = 23;
 
+/// The number of nodes that the second part of a term can tell apart.
+const TERM_NODES: u64 = 1_000;
+
 /// Returns the index of one of our fields. Each event needs a dozen lookups, and a match is quicker than a search.
 fn field_index(name: &str) -> Option<usize> {
     Some(match name.as_bytes() {
@@ -146,9 +149,29 @@ impl<'a> Fields<'a> {
         self.read(name, "an integer of at least 0", number)
     }
 
-    /// Returns whether a field is -1, which stands for no entry in a log that begins at 0.
+    /// Reads a term. The pair `[7, 2]` of a number and a node becomes 7002, which keeps the order and can still be read.
+    pub(super) fn term(&self, name: &str) -> Result<u64, String> {
+        let expected = "an integer of at least 0, or a pair of that and a node's number below 1000";
+        self.read(name, expected, |json| {
+            if !json.starts_with('[') {
+                return number(json);
+            }
+            let parts: [&RawValue; 2] = serde_json::from_str(json).ok()?;
+            let [term, node] = parts.map(|it| number(it.get()));
+            term?
+                .checked_mul(TERM_NODES)?
+                .checked_add(node.filter(|it| *it < TERM_NODES)?)
+        })
+    }
+
+    pub(super) fn has_term_pair(&self) -> Option<bool> {
+        let json = self.get("term")?;
+        (!matches!(json, "0" | "\"0\"" | "null")).then(|| json.starts_with('['))
+    }
+
+    /// Returns whether a field is -1 or null, which stand for no entry in a log that begins at 0.
     pub(super) fn is_before_log(&self, name: &str) -> bool {
-        matches!(self.get(name), Some("-1" | "\"-1\""))
+        matches!(self.get(name), Some("-1" | "\"-1\"" | "null"))
     }
 
     /// Reads the index of the last entry in a prefix of the log. -1 for an empty prefix becomes 0.

@@ -45,6 +45,8 @@ pub struct EventLine<'a> {
     pub unknown: Vec<(Cow<'a, str>, &'a str)>,
     /// True for a configuration of Raft or ZAB whose `quorum` is not a majority.
     pub has_own_quorum: bool,
+    /// Whether its term is a pair, unless it has none or term 0.
+    pub has_term_pair: Option<bool>,
 }
 
 /// Why a line with a marker has no event.
@@ -197,6 +199,9 @@ fn event_line<'a>(fields: Fields<'a>, names: &mut NodeNames) -> Result<EventLine
     Ok(EventLine {
         tie_breaker,
         has_own_quorum,
+        has_term_pair: fields
+            .has_term_pair()
+            .filter(|_| protocol == Protocol::Raft),
         protocol,
         event,
         node: fields.optional("node", Fields::text)?,
@@ -214,7 +219,7 @@ fn unknown_event(protocol: Protocol, name: &str) -> String {
 }
 
 fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<RaftEvent, String> {
-    let (index, term) = (|| fields.number("index"), || fields.number("term"));
+    let (index, term) = (|| fields.number("index"), || fields.term("term"));
     Ok(match name {
         "term" => RaftEvent::Term { term: term()? },
         "vote" => RaftEvent::Vote {
@@ -258,7 +263,7 @@ fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<
         },
         "snapshot" => RaftEvent::Snapshot {
             index: index()?,
-            term: fields.optional("term", Fields::number)?,
+            term: fields.optional("term", Fields::term)?,
         },
         "configuration" => RaftEvent::Configuration {
             voters: fields.nodes("voters", names)?,
