@@ -129,11 +129,8 @@ pub(super) fn openat(
         return Ok(Reply::instead(libc::SYS_openat, &arguments, After::Nothing));
     }
     // Paths below these folders are not real files.
-    if ["/proc", "/sys", "/dev"]
-        .iter()
-        .any(|other| path.starts_with(other))
-        && !path.starts_with("/dev/shm")
-    {
+    let special = ["/proc", "/sys", "/dev"];
+    if special.iter().any(|it| path.starts_with(it)) && !path.starts_with("/dev/shm") {
         return Ok(Reply::Kernel);
     }
 

@@ -69,7 +69,8 @@ impl Supervisor {
             Address::Internet { port, .. } if is_first => drop(border.own_ports.insert(port)),
             Address::Internet { port, .. } if !is_stream && port != DNS_PORT => {}
             Address::Internet { ip, port } if begun == Err(Errno::ENETUNREACH) || !is_stream => {
-                if !border.own_ports.contains(&port) || ip.is_ipv4() {
+                let is_foreign = !border.own_ports.contains(&port) || ip.is_ipv4();
+                if is_foreign {
                     record(&mut border.blocked.addresses, (ip, port).into());
                 }
             }
