@@ -82,13 +82,7 @@ pub static LEVELS: [LevelInfo; 9] = [
         level: Causal,
         name: "causal",
         about: "A transaction that sees another also sees everything that the other saw.",
-        aliases: &[
-            "causal-consistency",
-            "transactional-causal-consistency",
-            "causal-cerone",
-            "tcc",
-            "cc",
-        ],
+        aliases: &["causal-consistency", "causal-cerone"],
         implies: &[ReadAtomic],
     },
     LevelInfo {
@@ -289,6 +283,14 @@ impl FromStr for Isolation {
         .iter()
         .find_map(|(prefix, precedence)| Some((name.strip_prefix(prefix)?, *precedence)))
         .unwrap_or((&name, Precedence::None));
+
+        // In Plume, AWDIT and dbcop, causality includes the order of sessions.
+        if ["tcc", "cc", "transactional-causal-consistency"].contains(&rest) {
+            return Ok(Self {
+                level: Causal,
+                precedence: precedence.max(Precedence::Session),
+            });
+        }
 
         let is_named = |info: &&LevelInfo| info.name == rest || info.aliases.contains(&rest);
         if let Some(info) = LEVELS.iter().find(is_named) {

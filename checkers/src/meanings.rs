@@ -1,23 +1,11 @@
-//! Options about which tools disagree: which ones matter for a history, and the defaults of each format.
+//! Options about which tools disagree, and which of them matter for a history.
 
 use serde::Serialize;
-use tribunal_histories::{Format, History, Outcome, Value};
+use tribunal_histories::{History, Outcome, Value};
 
 use crate::model::any::AnyModel;
 use crate::model::{FailedCas, NilRead, Recorded, Semantics};
 use crate::request::CheckRequest;
-
-/// The models that also exist in Knossos, and for which a read of nil says nothing there.
-const KNOSSOS_REGISTERS: [&str; 3] = ["cas-register", "multi-register", "register"];
-
-/// Returns what a read of nil means in a format, if the format decides that. For Knossos, which judges what Jepsen
-/// writes, it says nothing. (In Jepsen's text logs, it says that the object was absent, as Porcupine interprets those
-/// of etcd.)
-pub(crate) fn nil_read_of(format: Format, checker: &str) -> Option<NilRead> {
-    let is_jepsens = matches!(format, Format::Edn | Format::JepsenJson);
-    let is_register = KNOSSOS_REGISTERS.contains(&checker);
-    (is_jepsens && is_register).then_some(NilRead::Unconstrained)
-}
 
 /// How many operations in a history would mean something else with another option.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]

@@ -6,6 +6,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use tribunal_histories::format::Format;
 use tribunal_histories::{
     BuildOptions, EventRecord, History, NodeSet, Renaming, Renamings, fingerprint,
 };
@@ -268,7 +269,17 @@ impl Search {
 
         let request = CheckRequest::new(&*self.model);
         match check_history(&history, &request, &|| false) {
-            Ok(verdict) => self.is_refuted(verdict.answer()),
+            Ok(verdict) if self.decided.load(Ordering::Relaxed) > 0 => {
+                self.is_refuted(verdict.answer())
+            }
+            // A history counts only if a result could have contradicted an update.
+            Ok(verdict) if history.operations().nth(1).is_none() => {
+                verdict.answer() == Answer::Invalid
+            }
+            Ok(verdict) => {
+                let evidence = tribunal_checkers::Coverage::of(&history, &request, Format::Jsonl);
+                self.is_refuted(evidence.qualify(verdict).answer())
+            }
             Err(error) => {
                 // The model does not know an operation, and will not know it in the next state either. So the search
                 // ends here.

@@ -118,15 +118,12 @@ impl CheckerEntry {
 }
 
 impl CheckRequest {
-    /// Sets what nil and the initial state mean in a format, unless the request says it: see `docs/concepts/linearizability.md`.
+    /// Sets what times and the initial state mean in a format, unless the request says it: see `docs/concepts/linearizability.md`.
     #[must_use]
     pub fn of_format(self, format: Format) -> Self {
-        let name = CheckerEntry::named(&self.checker).map_or(&*self.checker, |entry| entry.name);
-        let nil_read = self.nil_read.or(meanings::nil_read_of(format, name));
         let untimed = format.is_untimed();
         let initial = self.initial.or(untimed.then_some(Value::Int(0)));
         Self {
-            nil_read,
             initial,
             untimed,
             ..self

@@ -86,17 +86,12 @@ pub struct Coverage<K = ValueId> {
     ignores_nil: bool,
     /// True if a final read succeeded. `None` if the history has no final reads.
     has_final_read: Option<bool>,
-    /// True if a history that attempts no read passes, as it does in Jepsen.
-    is_from_jepsen: bool,
-    attempts_reads: bool,
     operations: u64,
     successes: u64,
     updates: u64,
     /// True if an acknowledged update was not counted, because it left its object in the initial state.
     has_idle_update: bool,
-    /// True if a read of nil was not counted.
-    has_blind_read: bool,
-    /// True if that was after an update of its object.
+    /// True if a read of nil after an update of its object was not counted.
     has_blind_read_of_update: bool,
 }
 
@@ -122,13 +117,10 @@ impl<K: Hash + Eq> Coverage<K> {
                 && request.nil_read != Some(crate::NilRead::Unconstrained),
             ignores_nil: is_model && request.nil_read == Some(crate::NilRead::Unconstrained),
             has_final_read: None,
-            is_from_jepsen: origin.is_from_jepsen(),
-            attempts_reads: false,
             operations: 0,
             successes: 0,
             updates: 0,
             has_idle_update: false,
-            has_blind_read: false,
             has_blind_read_of_update: false,
         }
     }
@@ -159,13 +151,11 @@ impl<K: Hash + Eq> Coverage<K> {
             }
             role => role,
         };
-        self.attempts_reads |= matches!(role, Role::Read | Role::Both);
         let is_blind = self.ignores_nil
             && is_ok
             && operation.output.is_none()
             && matches!(operation.function, "read" | "r" | "get");
         if is_blind {
-            self.has_blind_read = true;
             self.has_blind_read_of_update |= self
                 .objects
                 .get(&key)
@@ -211,7 +201,6 @@ impl<K: Hash + Eq> Coverage<K> {
         };
 
         let steps = operation.output.unwrap_or(operation.input)();
-        self.attempts_reads |= Role::of_steps(&steps) != Role::Write;
         transactions.add(operation.kind, operation.span, &steps, &self.initial);
     }
 
@@ -219,12 +208,11 @@ impl<K: Hash + Eq> Coverage<K> {
         self.objects.values().map(part).sum()
     }
 
-    /// Returns whether the history passes without reads. A single update is only an example of a format, or of the
-    /// meaning of nil.
-    fn is_excused(&self) -> bool {
-        let is_single_update = self.operations == 1 && (!self.attempts_reads || self.updates == 1);
-        let is_example_of_nil = self.operations == 2 && self.updates == 1 && self.has_blind_read;
-        is_single_update || is_example_of_nil || self.is_from_jepsen && !self.attempts_reads
+    /// Returns whether the history is only an example of a format: a single update of an object, perhaps with a read of
+    /// nil that the user has said to ignore.
+    fn is_example(&self) -> bool {
+        let reads = u64::from(self.has_blind_read_of_update);
+        self.checks_updates && self.updates == 1 && self.operations == 1 + reads
     }
 
     fn is_most(&self, updates: u64) -> bool {
@@ -233,13 +221,10 @@ impl<K: Hash + Eq> Coverage<K> {
 
     /// Describes the updates that no read followed, if they are the majority.
     pub fn unread(&self) -> Option<String> {
-        if self.is_excused() && (self.compares || self.transactions.is_some()) {
-            let why = if self.attempts_reads {
-                "the history is too short"
-            } else {
-                "the history has no reads"
-            };
-            return Some(format!("{why}, so it cannot show that an update is lost"));
+        if self.is_example() {
+            return Some(
+                "the history has no reads, so it cannot show that an update is lost".to_owned(),
+            );
         }
 
         let unread = self.sum(|object| object.unread);
@@ -267,7 +252,7 @@ impl<K: Hash + Eq> Coverage<K> {
 
         let why = if self.successes == 0 {
             "no operation succeeded, so nothing was tested; check that the clients reach the system"
-        } else if self.is_excused() {
+        } else if self.is_example() {
             return None;
         } else if let Some(why) = of_transactions {
             why

@@ -416,7 +416,7 @@ fn tell_github(report: &Report<'_>, summary: &str) {
 /// If the file cannot be written.
 pub fn write_trace(path: &Path, trace: &Trace) -> Result<(), Failure> {
     create(path.parent().unwrap_or(Path::new("")))?;
-    file::write_with(path, |mut out| trace.write(&mut out)).map_err(Failure::cannot("write", path))
+    file::write_with(path, |out| trace.write(out)).map_err(Failure::cannot("write", path))
 }
 
 /// Writes `history.jsonl` and, for Knossos and Elle, `history.edn`. Creates the folder if needed.

@@ -54,8 +54,8 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "headline": summary::headline(conclusion),
         "nondeterministic": conclusion.is_nondeterministic(),
         "internal": conclusion.has_unexpected_panic(),
-        "reasons": Vec::from_iter(decision.doubts.iter().map(summary::reason)),
-        "untested": Vec::from_iter(conclusion.untested.iter().chain(&decision.tolerated).map(untested)),
+        "reasons": Vec::from_iter(decision.doubts().iter().map(summary::reason)),
+        "untested": Vec::from_iter(conclusion.untested.iter().cloned().chain(decision.tolerated()).map(|it| untested(&it))),
         "omissions": omissions(decision),
         "obligations": conclusion.ledger,
         "effects": evidence.effects,
@@ -98,16 +98,16 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
 /// Renders what limits a verdict, in the fields that a [`conclusion`] has for it.
 pub fn limits(decision: &Decision) -> Value {
     json!({
-        "reasons": Vec::from_iter(decision.doubts.iter().map(summary::reason)),
-        "untested": Vec::from_iter(decision.tolerated.iter().map(untested)),
+        "reasons": Vec::from_iter(decision.doubts().iter().map(summary::reason)),
+        "untested": Vec::from_iter(decision.tolerated().map(|it| untested(&it))),
         "omissions": omissions(decision),
         "accepted": decision.accepted(),
     })
 }
 
 fn omissions(decision: &Decision) -> Vec<Value> {
-    let all = decision.doubts.iter().chain(&decision.tolerated);
-    let omissions = all.filter_map(|doubt| match doubt {
+    let all = decision.all_doubts();
+    let omissions = all.iter().filter_map(|doubt| match doubt {
         Doubt::Omitted(omission) => {
             let mut json = json!(omission);
             json["scope"] = json!(omission.scope());

@@ -24,7 +24,7 @@ mod unmet;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
-use tribunal_engine::judge::evidence::{IsolationLevels, Omission};
+use tribunal_engine::judge::evidence::{IsolationLevels, Limit, Omission};
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_engine::run::coverage::Topic;
@@ -59,7 +59,7 @@ impl<'a> Report<'a> {
         headline: impl Into<String>,
     ) -> Self {
         let mut report = Self::new(title, decision.status, headline);
-        let mut doubts = decision.doubts.iter().map(reason);
+        let mut doubts = decision.doubts().iter().map(reason);
         if decision.status.answer() == Answer::Unknown
             && let Some(first) = doubts.next()
         {
@@ -72,9 +72,9 @@ impl<'a> Report<'a> {
         report
             .facts
             .extend(doubts.map(|doubt| Fact::new("also", doubt)));
-        for doubt in &decision.tolerated {
+        for doubt in &Vec::from_iter(decision.tolerated()) {
             // This limits only replays, which a pass does not need.
-            if let Doubt::Omitted(Omission::RdrandVisible { .. }) = doubt
+            if let Doubt::Omitted(Omission::Limit(Limit::RdrandVisible { .. })) = doubt
                 && decision.status.answer() == Answer::Valid
             {
                 report.statistics.push(Fact::new("note", reason(doubt)));
@@ -102,12 +102,33 @@ impl<'a> Report<'a> {
 
     /// Says how the user of a command can accept the doubts, if that is possible for all of them.
     pub fn offer_to_accept(&mut self, decision: &Decision) {
-        let topics: Option<SortedSet<_>> = decision.doubts.iter().map(Doubt::topic).collect();
+        let topics: Option<SortedSet<_>> = decision.doubts().iter().map(Doubt::topic).collect();
         if let Some(mut topics) = topics.filter(|topics| !topics.is_empty()) {
             topics.extend(decision.accepted());
             let topics: Vec<_> = topics.iter().map(Topic::to_string).collect();
             let flag = format!("--accept-untested {}", topics.join(","));
             self.facts.push(Fact::new("to accept", flag));
+        }
+    }
+
+    /// Gives the line of a subject file that declares the symptoms of a test, if it can declare any.
+    pub fn offer_to_declare(&mut self, decision: &Decision) {
+        let (mut open, mut declared) = (SortedSet::new(), SortedSet::new());
+        for doubt in decision.all_doubts() {
+            match doubt {
+                Doubt::Omitted(Omission::Symptom(symptom)) => open.extend(symptom.declaration()),
+                Doubt::Omitted(Omission::Limit(Limit::Harmless { symptom, .. })) => {
+                    _ = declared.insert(symptom)
+                }
+                _ => {}
+            }
+        }
+
+        if !open.is_empty() {
+            open.extend(declared);
+            let names = Vec::from_iter(open.iter().map(|it| it.quoted())).join(", ");
+            let line = format!("begin the subject file with `harmless = [{names}]`");
+            self.facts.push(Fact::new("if normal", line));
         }
     }
 
@@ -127,7 +148,7 @@ impl<'a> Report<'a> {
         }
 
         let mut omissions = conclusion.subjects.iter().flat_map(|it| &it.omissions);
-        if failures.is_empty() && omissions.any(|it| matches!(it, Omission::RealTime { .. })) {
+        if failures.is_empty() && omissions.any(|it| matches!(it, Limit::RealTime { .. })) {
             report.headline += "; fell back to real time";
         }
 
@@ -225,7 +246,7 @@ fn some_of(items: &[String]) -> String {
 /// Returns the verdict in a sentence: what holds, why that is unknown, or how much fails.
 pub fn headline(conclusion: &Conclusion) -> String {
     let totals = &conclusion.totals;
-    match (conclusion.answer(), conclusion.decision.doubts.first()) {
+    match (conclusion.answer(), conclusion.decision.doubts().first()) {
         (Answer::Valid, _) => held(conclusion),
         (Answer::Unknown, None) => "nothing ran".to_owned(),
         (Answer::Unknown, Some(doubt)) => {
@@ -356,7 +377,7 @@ fn held(conclusion: &Conclusion) -> String {
     }
     if subjects
         .iter()
-        .any(|it| it.omissions.contains(&Omission::RunningDatabase))
+        .any(|it| it.omissions.contains(&Limit::RunningDatabase))
     {
         text += "; no faults were injected, because the database was already running";
     }

@@ -6,7 +6,7 @@ pub mod plan;
 use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
 use tribunal_engine::conclude::{Doubt, ledger};
 use tribunal_engine::judge::LINEARIZABILITY;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{
@@ -143,15 +143,15 @@ pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
 pub fn doubts(explored: &Exploration, describe: fn(&Cut) -> String) -> Vec<Doubt> {
     let writes = explored
         .reordered_writes
-        .map(|reordered| Omission::WritesNotReordered { reordered });
+        .map(|reordered| Limit::WritesNotReordered { reordered });
     let histories = explored
         .are_histories_undecided
-        .then_some(Omission::HistoriesUndecided);
+        .then_some(Limit::HistoriesUndecided);
     let events = ledger::events::rows(explored.events.as_ref(), [], &Default::default());
 
     let cut = explored.cut.as_ref();
     let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(cut, describe(cut))));
-    doubts.extend(writes.into_iter().chain(histories).map(Doubt::Omitted));
+    doubts.extend(writes.into_iter().chain(histories).map(Doubt::from));
     doubts.extend(Doubt::among(&events));
     doubts
 }

@@ -37,6 +37,12 @@ struct Entry {
     follows: Option<(Position, Witness)>,
     /// The earliest position from which a node went to this one, unless its state machine on disk was further.
     resumes: Option<Position>,
+    /// The earliest position from which a node that reports no snapshots went to this one, over a gap.
+    jumps: Option<Position>,
+}
+
+fn has_gap(from: Position, to: Position) -> bool {
+    from.epoch != to.epoch || to.counter.saturating_sub(from.counter) > 1
 }
 
 impl Applied {
@@ -86,7 +92,7 @@ impl Applied {
 
     /// Returns the first entry that any node has applied between two positions.
     pub(super) fn between(&self, from: Position, to: Position) -> Option<(Position, Origin)> {
-        if from.epoch == to.epoch && to.counter.saturating_sub(from.counter) <= 1 {
+        if !has_gap(from, to) {
             return None;
         }
         self.after(from)
@@ -144,10 +150,13 @@ impl Applied {
                 Some((from, by)) if from < position => {
                     return self.skipped(cx, (*next, by.0), (position, at));
                 }
+                _ if entry.jumps.is_some_and(|from| from < position) => {
+                    cx.unchecked.count(SkippedCheck::SkippedEntries);
+                }
                 _ if entry.resumes.is_some_and(|from| from < position) => {
                     cx.unchecked.count(SkippedCheck::ResumedEntries);
                 }
-                None if !reports_snapshots => cx.unchecked.count(SkippedCheck::SkippedEntries),
+                None if !reports_snapshots => cx.unchecked.count(SkippedCheck::ResumedEntries),
                 _ => {}
             }
         }
@@ -176,10 +185,14 @@ impl Applied {
             nodes: NodeSet::EMPTY,
             follows: None,
             resumes: None,
+            jumps: None,
         });
         let is_new = entry.nodes.is_empty();
         if !is_new {
-            cx.checked(agreement);
+            cx.checked_if(
+                self.protocol != Protocol::Paxos || cx.values.has_several(),
+                agreement,
+            );
             cx.checked(order);
         }
 
@@ -201,6 +214,9 @@ impl Applied {
         match predecessor {
             Predecessor::Known(from) if entry.follows.is_none_or(|(known, _)| from < known) => {
                 entry.follows = Some((from, DiagnosticOnly(at)));
+            }
+            Predecessor::BeforeSnapshot(from) if has_gap(from, position) => {
+                entry.jumps = Some(entry.jumps.map_or(from, |known| known.min(from)));
             }
             Predecessor::BeforeRestart(from) if entry.resumes.is_none_or(|known| from < known) => {
                 entry.resumes = Some(from);

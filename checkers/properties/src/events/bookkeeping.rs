@@ -105,7 +105,7 @@ impl Bookkeeping {
 
         self.reporting.insert(at.node);
         match event {
-            Raft(RaftEvent::CommitIndex { term, index }) => {
+            Raft(RaftEvent::CommitIndex { term, index }) if cx.requires(&COMMIT_MONOTONIC) => {
                 self.commit_index(cx, at, term, index)?
             }
             Paxos(PaxosEvent::CommitIndex { slot }) => self.commit_index(cx, at, 0, slot)?,
@@ -239,7 +239,8 @@ impl Bookkeeping {
 
     fn check_next_index(&mut self, cx: &mut Context, at: Origin, now: Progress, next: Option<u64>) {
         // A match index of 0 may stand for no entry, in a log whose next entry is 0.
-        let Some(next) = next.filter(|_| now.match_index > 0) else {
+        let Some(next) = next.filter(|_| now.match_index > 0 && cx.requires(&NEXT_ABOVE_MATCH))
+        else {
             return;
         };
         if next > now.match_index {

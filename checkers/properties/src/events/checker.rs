@@ -133,6 +133,13 @@ impl EventChecker {
         self
     }
 
+    /// Also checks these properties, if they are among those that correct systems may break.
+    #[must_use]
+    pub fn requiring(mut self, properties: &[impl ToString]) -> Self {
+        self.details.0.cx.required = properties.iter().map(ToString::to_string).collect();
+        self
+    }
+
     /// Leaves out the properties that need a common clock.
     #[must_use]
     pub fn without_clock(mut self) -> Self {

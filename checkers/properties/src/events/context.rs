@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tribunal_histories::protocol_events::diagram::Cell;
-use tribunal_histories::protocol_events::{BallotOrder, EventLine, NodeNames};
+use tribunal_histories::protocol_events::{Ballot, BallotOrder, EventLine, NodeNames, Payload};
 use tribunal_histories::{NodeId, NodeSet, Zxid};
 
 use super::coverage::{Counters, SkippedCheck};
@@ -150,6 +150,13 @@ pub(super) struct Context {
     pub(super) scopes: Scopes,
     /// True once a Raft or ZAB node has reported a quorum other than a majority.
     pub(super) has_own_quorums: bool,
+    /// The properties that are checked although correct systems break them, by their codes or names.
+    pub(super) required: Arc<[String]>,
+    /// Whether terms are pairs, once one has shown that.
+    pub(super) has_term_pairs: Option<bool>,
+    /// Two nodes can disagree only if there are two values, and break a promise only if there are two ballots.
+    pub(super) values: Variety<Payload>,
+    pub(super) seen_ballots: Variety<Ballot>,
     /// The nodes that have had no events so far, and may not be instrumented.
     pub(super) silent: NodeSet,
     pub(super) names: Arc<NodeNames>,
@@ -158,7 +165,43 @@ pub(super) struct Context {
     pub(super) unchecked: Counters<SkippedCheck>,
 }
 
+/// Notices when a second, different thing has occurred.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Variety<T> {
+    #[default]
+    None,
+    One(T),
+    Several,
+}
+
+impl<T: PartialEq> Variety<T> {
+    pub(super) fn add(&mut self, new: T) {
+        match self {
+            Self::None => *self = Self::One(new),
+            Self::One(first) if *first != new => *self = Self::Several,
+            _ => {}
+        }
+    }
+
+    pub(super) fn has_several(&self) -> bool {
+        matches!(self, Self::Several)
+    }
+}
+
 impl Context {
+    pub(super) fn requires(&self, property: &PropertyInfo) -> bool {
+        self.required
+            .iter()
+            .any(|it| it == property.id || it == property.name)
+    }
+
+    /// Counts a check, if its precondition has arisen.
+    pub(super) fn checked_if(&mut self, could_fail: bool, property: &PropertyInfo) {
+        if could_fail {
+            self.checked(property);
+        }
+    }
+
     /// Records what a line says beyond its event.
     pub(super) fn note(&mut self, node: NodeId, line: &EventLine<'_>) {
         self.ballots.insert(&line.tie_breaker);

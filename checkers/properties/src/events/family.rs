@@ -72,6 +72,22 @@ pub(super) fn action_of(event: &ProtocolEvent) -> Option<(Position, Action)> {
     })
 }
 
+fn note_variety(cx: &mut Context, event: &ProtocolEvent) {
+    let ProtocolEvent::Paxos(event) = *event else {
+        return;
+    };
+    if let PaxosEvent::Promise { ballot, .. } | PaxosEvent::Accept { ballot, .. } = event {
+        cx.seen_ballots.add(ballot);
+    }
+    if let PaxosEvent::Accept { value, .. }
+    | PaxosEvent::Learn { value, .. }
+    | PaxosEvent::Apply { value, .. } = event
+        && !value.is_unknown()
+    {
+        cx.values.add(value);
+    }
+}
+
 impl Family {
     pub(super) fn new(protocol: Protocol, nodes: usize) -> Self {
         let specific = match protocol {
@@ -114,6 +130,7 @@ impl Family {
         at: Origin,
         event: &ProtocolEvent,
     ) -> Checked {
+        note_variety(cx, event);
         let mut voters = NodeSet::EMPTY;
         match (&mut self.specific, *event) {
             (Specific::Raft(raft), ProtocolEvent::Raft(event)) => {
@@ -148,7 +165,13 @@ impl Family {
             Some((position, Action::Snapshot)) => {
                 self.applied.cursor_mut(at.node).snapshot(at, position)
             }
-            Some(_) => self.applied.cursor_mut(at.node).set_recovering(false),
+            Some((_, action)) => {
+                let cursor = self.applied.cursor_mut(at.node);
+                cursor.set_recovering(false);
+                // A node that reports its log must report its snapshots too.
+                cursor.reports_snapshots |=
+                    self.protocol == Protocol::Raft && matches!(action, Action::Store(_));
+            }
             None => {}
         }
         Ok(())

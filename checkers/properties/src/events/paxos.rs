@@ -118,7 +118,7 @@ impl Node {
         value: Payload,
     ) -> Checked {
         for (promised, before) in self.promise.iter().chain(self.slot_promises.get(&slot)) {
-            cx.checked(&promise_kept::INFO);
+            cx.checked_if(cx.seen_ballots.has_several(), &promise_kept::INFO);
             if !is_below(cx, ballot, *promised) {
                 continue;
             }
@@ -230,7 +230,7 @@ impl Slot {
         let Some(((ballot, chosen), learned)) = self.chosen().zip(self.learned) else {
             return Ok(());
         };
-        cx.checked(&agreement::INFO);
+        cx.checked_if(cx.values.has_several(), &agreement::INFO);
         if !chosen.value.conflicts_with(&learned.value) {
             return Ok(());
         }
@@ -390,7 +390,7 @@ impl Paxos {
             return state.check_learned(cx, slot);
         };
 
-        cx.checked(&agreement::INFO);
+        cx.checked_if(cx.values.has_several(), &agreement::INFO);
         if !learned.value.conflicts_with(&value) {
             learned.nodes.insert(at.node);
             return Ok(());

@@ -336,7 +336,16 @@ impl EventReader {
                 Ok(node) => node,
                 Err(why) => return self.groups.reject(EventError { origin: at, why }),
             };
-            self.groups.checker(group).context().note(at.node, line);
+            let cx = self.groups.checker(group).context();
+            cx.note(at.node, line);
+            if line
+                .has_term_pair
+                .is_some_and(|it| *cx.has_term_pairs.get_or_insert(it) != it)
+            {
+                let why = "some terms are pairs and others are numbers; use one form in all events"
+                    .to_owned();
+                return self.groups.reject(EventError { origin: at, why });
+            }
         }
 
         let source = &mut self.sources[source];

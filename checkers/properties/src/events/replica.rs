@@ -18,6 +18,8 @@ pub struct ReplicaPosition {
     pub entry: (u64, u64),
     /// The time at which the node first reached it.
     pub time: u64,
+    /// The number of snapshots that it has reported since then, without getting further.
+    pub repeats: u64,
 }
 
 /// An entry, and the time at which it was first reached.
@@ -27,6 +29,7 @@ type Reached = Option<((u64, u64), u64)>;
 pub(super) struct Replica {
     applied: Reached,
     appended: Reached,
+    repeats: u64,
     /// The voters that it last reported.
     pub(super) voters: Option<NodeSet>,
 }
@@ -46,6 +49,8 @@ impl Replica {
         let Some((position, action)) = action_of(event) else {
             return;
         };
+        let (before, is_snapshot) = (self.applied.or(self.appended), action == Action::Snapshot);
+        self.repeats += u64::from(is_snapshot);
         let (reached, epoch) = match (action, event) {
             (Action::Apply(_), _) | (_, Zab(ZabEvent::Apply { .. })) => {
                 (&mut self.applied, position.epoch)
@@ -58,6 +63,9 @@ impl Replica {
         if reached.is_none_or(|it| it.0 < entry) {
             *reached = Some((entry, time));
         }
+        if self.applied.or(self.appended) != before {
+            self.repeats = 0;
+        }
     }
 
     pub(super) fn position(&self, group: Option<&str>, node: NodeId) -> Option<ReplicaPosition> {
@@ -69,6 +77,7 @@ impl Replica {
             is_applied: self.applied.is_some(),
             entry,
             time,
+            repeats: self.repeats,
         })
     }
 }

@@ -213,7 +213,9 @@ pub fn assumption(id: &str) -> Option<&'static str> {
             "This assumes that nodes print these events in order, and only once they are ready to answer.",
         )
     } else if id == NEXT_ABOVE_MATCH.id {
-        Some("This costs only repeated entries. If your leader allows it, leave out `next_index`.")
+        Some(
+            "This costs only repeated entries. If your leader allows it, do not require this property.",
+        )
     } else if id == COMMIT_MATCHED.id {
         Some(
             "This assumes that a leader prints each `progress` before the `commit` that rests on it.",

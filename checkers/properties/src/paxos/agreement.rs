@@ -39,7 +39,7 @@ impl Property for Agreement {
             if !self.quorums.choose(acceptors, context.nodes()) {
                 continue;
             }
-            tested = true;
+            tested = tested || self.votes.has_two_values();
             let first = self.chosen.entry(vote.slot);
             let (ballot, value) =
                 first.or_insert_with(|| (DiagnosticOnly(vote.ballot), vote.value.clone()));

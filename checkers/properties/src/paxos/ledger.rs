@@ -44,6 +44,19 @@ impl Acceptances {
         values.for_each(|(_, acceptors)| acceptors.remove(acceptor));
     }
 
+    /// Returns whether two different values have votes, in any slots.
+    pub(super) fn has_two_values(&self) -> bool {
+        let mut values = self.cast.values().flatten().map(|it| &it.0);
+        values
+            .next()
+            .is_some_and(|first| values.any(|it| it != first))
+    }
+
+    /// Returns whether any slot has a vote under a lower ballot.
+    pub(super) fn has_below(&self, ballot: u64) -> bool {
+        self.cast.keys().any(|it| it.1 < ballot)
+    }
+
     /// Returns whether this acceptor has cast this vote.
     pub(super) fn has(&self, acceptor: NodeId, vote: &Vote) -> bool {
         self.under(vote.slot, vote.ballot)

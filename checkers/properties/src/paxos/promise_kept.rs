@@ -31,6 +31,7 @@ struct PromiseKept {
 impl Property for PromiseKept {
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
         let node = context.now.node;
+        let highest = self.promised.iter().copied().max().unwrap_or(0);
         let promised = context.own(&mut self.promised);
         if context.recovered() {
             *promised = 0;
@@ -50,13 +51,14 @@ impl Property for PromiseKept {
                     ballot, accepted, ..
                 } => {
                     *promised = (*promised).max(*ballot);
+                    tested = tested || self.votes.has_below(*ballot);
                     // A vote that the promise reports was cast before it, even if it was never announced.
                     for vote in accepted.iter().filter(|vote| vote.ballot < *ballot) {
                         self.votes.cast(node, vote);
                     }
                 }
                 Claim::Accepted(vote) if self.votes.cast(node, vote).is_some() => {
-                    tested |= *promised > 0;
+                    tested |= vote.ballot < highest;
                     if vote.ballot < *promised {
                         return Err(INFO.broken(format!(
                             "{node} accepted {} under ballot {}{} after it had promised ballot {promised}",

@@ -103,7 +103,9 @@ impl Property for ShowsSafe {
                     if !self.judged.insert(proposal) {
                         continue;
                     }
-                    tested = true;
+                    // Without an earlier vote, every value is safe.
+                    let mut promises = self.promises.to(node, vote.slot, vote.ballot);
+                    tested |= promises.any(|it| it.report(vote.slot).is_some());
                     if !self.is_safe(node, vote, context.nodes()) {
                         return Err(self.broken(node, vote));
                     }

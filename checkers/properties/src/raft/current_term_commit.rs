@@ -1,5 +1,7 @@
 //! RI8: a leader commits by counting only entries of its own term.
 
+use tribunal_histories::NodeId;
+
 use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 
 /// The commit rule of figure 8. Older entries are committed together with the first entry of the leader's own term.
@@ -18,8 +20,11 @@ pub static INFO: PropertyInfo = PropertyInfo {
 fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (node, view) = (context.now.node, &context.now.view);
     let raised = view.commit_index > context.before.commit_index;
-    if !raised || !context.leads() || context.restarted() {
+    if !context.leads() || context.restarted() {
         return Ok(false);
+    }
+    if !raised {
+        return Ok(has_older_majority(context));
     }
     match view.log.at(view.commit_index) {
         Some(record) if record.term != view.term => Err(INFO.broken(format!(
@@ -27,6 +32,26 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             view.term, view.commit_index, record.term,
         ))),
         // A commit index beyond the end of the log is a matter for index-bounds.
-        record => Ok(record.is_some()),
+        _ => Ok(false),
     }
+}
+
+/// Returns whether the leader has just learned that a majority has an uncommitted entry of an older term.
+fn has_older_majority(context: &StepContext<'_>) -> bool {
+    let (node, view) = (context.now.node, &context.now.view);
+    let peers = NodeId::all(context.nodes()).zip(view.peers);
+    let mut raised = peers
+        .clone()
+        .zip(context.before.peers.iter())
+        .filter(|((_, now), before)| now.match_index > before.match_index);
+
+    raised.any(|((_, progress), _)| {
+        let index = progress.match_index;
+        let holders = peers
+            .clone()
+            .filter(|(peer, it)| *peer == node || it.match_index >= index);
+        index > view.commit_index
+            && view.log.at(index).is_some_and(|it| it.term < view.term)
+            && 2 * holders.count() > context.nodes()
+    })
 }

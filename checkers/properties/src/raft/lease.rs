@@ -11,7 +11,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 /// end and have elected n2. A read at n1 may then miss a write at n2.
 ///
 /// Unlike the other properties of Raft, it depends on clocks: it holds as long as they differ by no more than the lease
-/// allows for. It is tested when a node is elected while another still believes that it leads, and when a lease begins.
+/// allows for. It is tested when a node is elected while another holds a lease, and when a lease begins.
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI18",
     name: "lease",
@@ -54,7 +54,7 @@ impl Property for LeaseSafety {
         let others = others.filter_map(|(other, leads)| Some((other, (*leads)?)));
         let mut tested = held;
         for (other, (older, held)) in others.filter(|(other, _)| *other != node) {
-            tested = true;
+            tested |= held;
             if held && older < term {
                 return Err(broken(other, older, (term, node)));
             }

@@ -30,7 +30,7 @@ impl Property for GlobalPrimaryOrder {
             else {
                 continue;
             };
-            tested = true;
+            tested |= before.epoch != zxid.epoch;
             if before.epoch > zxid.epoch {
                 return Err(INFO.broken(format!("{node} delivered {zxid} after {before}")));
             }

@@ -87,7 +87,7 @@ impl Property for PrimaryIntegrity {
         }
 
         self.primaries.insert(epoch, primary);
-        Ok(true)
+        Ok(tested || self.ever.keys().any(|it| it.epoch < epoch))
     }
 }
 

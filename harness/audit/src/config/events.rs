@@ -127,7 +127,10 @@ fn parse_log_patterns(text: &str, protocol: Protocol) -> Result<LogPatterns, Con
             error.message().to_owned(),
         )
     })?;
-    let Some(table) = tables.events.filter(|it| !it.pattern.is_empty()) else {
+    let Some(table) = tables
+        .events
+        .filter(|it| !it.pattern.is_empty() || !it.require.is_empty())
+    else {
         return Err((
             0,
             "expected a table [events] with at least one [[events.pattern]]".to_owned(),
@@ -138,7 +141,7 @@ fn parse_log_patterns(text: &str, protocol: Protocol) -> Result<LogPatterns, Con
             "these patterns are for {0}; use --model {0}",
             table.protocol
         );
-        return Err(wrong(&table.pattern[0], why));
+        return Err((table.pattern.first().map_or(0, |it| it.span().start), why));
     }
 
     let patterns = table.settings()?.patterns;

@@ -116,6 +116,14 @@ impl JudgedEvents {
         self.parts.is_empty()
     }
 
+    /// Returns whether the violation is that an event of another node was missing at some time.
+    fn rests_on_timing(&self) -> bool {
+        let mut rules = self.coverage.iter().flat_map(EventCoverage::rules);
+        rules.any(|(rule, _)| {
+            rule.needs_clock && [rule.property.id, rule.property.name].contains(&&*self.violated)
+        })
+    }
+
     /// Records a violation that these events show together with others.
     pub(crate) fn set_violation(&mut self, judged: Judged) {
         self.parts = judged.parts;

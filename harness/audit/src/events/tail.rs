@@ -1,6 +1,6 @@
 //! Follows the log files of running nodes.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
@@ -14,6 +14,9 @@ use super::pattern::Patterns;
 use super::{EventPattern, JudgedEvents};
 use crate::output::{file_name, without_colours};
 
+/// The size of the blocks in which the C library writes to a file or a pipe.
+const BLOCK_BYTES: u64 = 4_096;
+
 /// Judges events as the nodes print them.
 #[derive(Debug)]
 pub(crate) struct EventTail {
@@ -24,6 +27,8 @@ pub(crate) struct EventTail {
     polled_at: u64,
     /// Why events may have been missed.
     failure: Option<String>,
+    /// A node that holds lines back, so that its events may come after those that they have caused.
+    buffering: Option<NodeId>,
 }
 
 #[derive(Debug, Default)]
@@ -63,6 +68,7 @@ impl EventTail {
             logs,
             polled_at: 0,
             failure: None,
+            buffering: None,
         }
     }
 
@@ -157,7 +163,28 @@ impl EventTail {
             self.reader.read_line(source, now, &line);
             log.partial.clear();
         }
+
+        if !log.partial.is_empty() && length.is_multiple_of(BLOCK_BYTES) {
+            self.buffering = Some(NodeId::from_index(source));
+        }
         Ok(())
+    }
+
+    /// Takes the offsets at which a node has begun to write to its log, and notes if one write had several events.
+    pub(crate) fn note_writes(&mut self, node: NodeId, offsets: impl Iterator<Item = u64>) {
+        let text = fs::read(&self.logs[node.index()].path).unwrap_or_default();
+        let offsets = Vec::from_iter(
+            offsets
+                .map(|it| text.len().min(it as usize))
+                .chain([text.len()]),
+        );
+        let is_batch = |ends: &[usize]| {
+            let written = String::from_utf8_lossy(text.get(ends[0]..ends[1]).unwrap_or_default());
+            written.lines().filter(|it| has_event(it)).nth(1).is_some()
+        };
+        if offsets.windows(2).any(is_batch) {
+            self.buffering = Some(node);
+        }
     }
 
     /// Reads the last lines of a run.
@@ -173,8 +200,17 @@ impl EventTail {
         if let Some(coverage) = &mut judged.coverage {
             self.patterns.add_counts(coverage);
         }
-        let unread =
-            |why| Verdict::unknown(INSTRUMENTATION, why, vec!["the later events".to_owned()]);
+        let unread = |why: &String| {
+            Verdict::unknown(INSTRUMENTATION, why, vec!["the later events".to_owned()])
+        };
+        if let Some(node) = self.buffering.filter(|_| judged.rests_on_timing()) {
+            let log = file_name(&self.logs[node.index()].path);
+            let why = format!(
+                "a quorum seems to be missing ({}), but {log} is written in batches, so the missing events may only be late; print each with one unbuffered write, and through no pipe",
+                std::mem::take(&mut judged.violated)
+            );
+            judged.parts = vec![unread(&why)];
+        }
         judged.parts.extend(self.failure.as_ref().map(unread));
         judged
     }

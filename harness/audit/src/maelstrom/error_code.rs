@@ -36,6 +36,10 @@ pub(super) fn meaning(code: i64) -> (&'static str, bool) {
 
 /// Returns whether an operation has ended with the error that its key does not exist.
 pub(super) fn is_absent(end: &EventRecord) -> bool {
-    let code = end.error.as_name().and_then(|it| it.split(' ').next());
-    code.and_then(|it| it.parse().ok()) == Some(KEY_DOES_NOT_EXIST)
+    code_of(end) == Some(KEY_DOES_NOT_EXIST)
+}
+
+/// Returns the code of the error with which a node has answered.
+pub(super) fn code_of(end: &EventRecord) -> Option<i64> {
+    end.error.as_name()?.split(' ').next()?.parse().ok()
 }

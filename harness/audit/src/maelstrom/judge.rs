@@ -5,21 +5,22 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::{Evidence, Symptom};
 use tribunal_engine::judge::level::{self, Objects};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of};
+use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of, refusals};
+use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driven;
 use tribunal_engine::subject::Observed;
-use tribunal_histories::{Digest, EventRecord, History, Kind, Trace};
+use tribunal_histories::{Digest, EventRecord, History, Kind, NodeId, NodeSet, Process, Trace};
 
 use super::cluster::Cluster;
 use super::convergence::mark_settled;
-use super::error_code::is_absent;
+use super::error_code::{PRECONDITION_FAILED, TIMEOUT, code_of, is_absent};
 use super::exam::ExamResult;
 use super::plan::Plan;
-use super::setup::WorldSetup;
+use super::setup::{Config, WorldSetup};
 use super::world::{EarlyEnd, MaelstromWorld};
 use crate::ending::{cut_short, ending, judge_availability};
 use crate::events::{self, JudgedEvents};
@@ -141,28 +142,71 @@ impl EndedRun {
                 evidence.counts.add(Obligation::NodeEvents { node }, 0);
             }
         }
-        if denies_written_key(&self.events) {
-            evidence.omit(Omission::AbsenceUnchecked);
+        if outcomes.verdict.answer() == Answer::Valid {
+            evidence.omit_all(false_refusals(plan, &outcomes.history));
+        }
+        if let Some(count) = answers_after_restart(&self.events, &plan.world.config) {
+            let any_of = vec!["operation".to_owned()];
+            evidence
+                .counts
+                .add(Obligation::AfterRestart { any_of }, count);
         }
         level::add_evidence(&outcomes.history, &outcomes.verdict, &mut evidence);
         Observed::new(outcomes, evidence)
     }
 }
 
-/// Returns whether a read that began after a write of its key had completed was told that there is no such key.
-fn denies_written_key(events: &[EventRecord]) -> bool {
-    let (mut written, mut late_readers) = (BTreeSet::new(), BTreeSet::new());
-    events.iter().any(|event| {
-        match (&*event.function, event.kind) {
-            ("write", Kind::Ok) => drop(written.insert(&event.key)),
-            ("read", Kind::Invoke) if written.contains(&event.key) => {
-                late_readers.insert(event.process);
+/// Finds the errors of `lin-kv` that deny what a key must have held. Maelstrom counts them only as refusals.
+fn false_refusals(plan: &Plan, history: &History) -> Vec<Symptom> {
+    let (request, level) = (
+        CheckRequest::new(plan.world.codec.workload().model),
+        plan.world.config.level(),
+    );
+    let stop = &|| false;
+    let mut symptoms = Vec::new();
+
+    let answered = refusals::with_absences(history, is_absent);
+    if answered.is_some_and(|it| {
+        level::check(&it, &request, level.as_ref(), stop).answer() == Answer::Invalid
+    }) {
+        symptoms.push(Symptom::AbsenceUnchecked);
+    }
+
+    let is_mismatch = |end: &EventRecord| code_of(end) == Some(PRECONDITION_FAILED);
+    if !plan.allows_stale_reads()
+        && refusals::has_false_mismatch(history, &request, is_mismatch, stop)
+    {
+        symptoms.push(Symptom::MismatchUnexplained {
+            operation: "cas".to_owned(),
+            error: format!("error {PRECONDITION_FAILED}"),
+        });
+    }
+    symptoms
+}
+
+/// Counts the answers of nodes after their restarts, if any has restarted. Each client stays at one node.
+fn answers_after_restart(events: &[EventRecord], config: &Config) -> Option<u64> {
+    let (mut restarted, mut late_clients, mut answers) = (NodeSet::EMPTY, BTreeSet::new(), 0);
+    for event in events {
+        match (event.process, event.kind) {
+            (Process::Client(client), Kind::Invoke) => {
+                let node = NodeId::from_index(client as usize % config.concurrency % config.nodes);
+                late_clients.extend(restarted.contains(node).then_some(client));
             }
-            ("read", _) => return late_readers.remove(&event.process) && is_absent(event),
-            _ => {}
+            (Process::Client(client), kind) => {
+                let is_answer = kind == Kind::Ok || code_of(event).is_some_and(|it| it != TIMEOUT);
+                answers += u64::from(late_clients.remove(&client) && is_answer);
+            }
+            _ => {
+                if let Some(Fault::Restart { nodes }) =
+                    Fault::of_event(event, config.members().names())
+                {
+                    restarted = restarted.or(nodes.into_iter().collect());
+                }
+            }
         }
-        false
-    })
+    }
+    (!restarted.is_empty()).then_some(answers)
 }
 
 /// Returns the finding about a node that violated the protocol or an assertion, if one did.

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Objects;
 use tribunal_engine::judge::obligation::{Need, Obligation};
 use tribunal_engine::plan::affinity::Affinity;
@@ -104,7 +104,7 @@ pub struct Plan {
     /// True if a stale read is an accepted failure.
     pub accepts_stale_reads: bool,
     /// What all runs leave out.
-    pub omissions: Vec<Omission>,
+    pub omissions: Vec<Limit>,
     pub kept: Arc<Mutex<KeptRuns>>,
 }
 

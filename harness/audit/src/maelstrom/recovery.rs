@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_checkers::verdict::Incident;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::plan::generator::{Call, Context, Generator, scripted, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
@@ -100,7 +100,7 @@ impl ExamPlan {
         let mut exam = Exam::new(self, cluster, stop);
         match self.fresh_copy(&setup) {
             Some(Some(baseline)) => exam.record.baseline = baseline,
-            Some(None) => exam.record.omissions.push(Omission::NoFreshCopy),
+            Some(None) => exam.record.omissions.push(Symptom::NoFreshCopy.into()),
             None => {}
         }
         exam.add_run(log.events(), setup.config.concurrency);
@@ -255,6 +255,7 @@ impl<'a> Exam<'a> {
                 call,
                 kind,
                 is_timeout: event.error.as_name() == Some("timeout"),
+                has_reply: Some(true),
                 value,
                 at_us: event.time_ns.unwrap_or_default() / 1_000,
                 faults: 0,

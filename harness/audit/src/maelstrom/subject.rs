@@ -7,7 +7,7 @@ use anyhow::Result;
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Promise, convergence};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::subject::shrinking::Budget;
@@ -33,7 +33,7 @@ impl Subject for Plan {
         let demands = self.demands();
         let mut omissions = self.omissions.clone();
         if self.allows_stale_reads() && affinity.clients < affinity.nodes {
-            omissions.push(Omission::ReplicasWithoutClients);
+            omissions.push(Limit::ReplicasWithoutClients);
         }
 
         let disabled_faults = match &self.nemesis {

@@ -9,7 +9,7 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::{kafka, large_values, transactions};
 use tribunal_histories::{Kind, Value};
 
-use super::client::error::Detail;
+use super::client::error::{Cause, Detail};
 
 /// Returns the expected form of an operation's result, in words, and whether a value has that form. Forms that the
 /// workload itself checks are accepted here.
@@ -54,6 +54,10 @@ struct ClientReply {
     /// True if the client keeps nothing of an operation with an unknown outcome, so that it need not be restarted.
     #[serde(default)]
     reusable: bool,
+    /// How the built-in client came to its result, if a reader of the history would not expect that.
+    remark: Option<String>,
+    /// Whether the node has replied to an operation that did not succeed.
+    replied: Option<bool>,
     /// What the built-in client knows about its error.
     detail: Option<Detail>,
 }
@@ -62,6 +66,21 @@ struct ClientReply {
 pub(crate) fn error_detail(line: &str) -> Option<(Value, Detail)> {
     let reply: ClientReply = serde_json::from_str(line).ok()?;
     Some((reply.error, reply.detail?))
+}
+
+pub(crate) fn remark(line: &str) -> Option<String> {
+    let reply: ClientReply = line
+        .contains("remark")
+        .then(|| serde_json::from_str(line))?
+        .ok()?;
+    reply.remark
+}
+
+/// Returns whether the node has replied, if the line of a client says that.
+pub(crate) fn has_reply(line: &str) -> Option<bool> {
+    let reply: ClientReply = serde_json::from_str(line).ok()?;
+    let of_detail = |it: Detail| !matches!(it.cause, Cause::NoReply | Cause::ConnectionRefused);
+    reply.replied.or(reply.detail.map(of_detail))
 }
 
 /// Returns whether a client's line says that its process can continue as a new client.

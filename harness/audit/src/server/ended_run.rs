@@ -47,6 +47,8 @@ pub struct EndedRun {
     pub(super) working: Vec<String>,
     /// True if the nodes certainly exchanged no message during the workload.
     pub(super) were_isolated: bool,
+    /// The nodes without which a fresh copy did not serve.
+    pub(super) needed: NodeSet,
     /// The number of events before everything was healed. `None` if that never happened.
     pub(super) healed_after: Option<usize>,
     /// The number of events between that and the final operations.

@@ -77,7 +77,7 @@ fn advice(part: &Part, has_own_workload: bool) -> &'static str {
             "if a lease lasts longer, raise faults.recovery_ms; the holders need work until the end of a run"
         }
         Part::Quorum(_) => {
-            "the audit caused this outage to test the other replicas, because a fresh copy survives it, or `tolerates` or `down_max` says that it must"
+            "the audit caused this outage to test the other replicas, because a fresh copy survives it, or `tolerates` or `down_max` says that it must; if a restarted node needs more time to recover, let [health] wait for it"
         }
         Part::MemberChange | Part::MemberList => {
             "see membership.log, and raise faults.recovery_ms if changes take longer"
@@ -125,7 +125,7 @@ impl Stalls {
     /// Applies the answers of the worn copy, and moves the gaps of the test to the evidence.
     pub(super) fn resolve(&mut self, answers: Option<Vec<Answer>>, evidence: &mut Evidence) {
         worn::resolve(&mut self.stalls, answers, !self.had_no_faults);
-        evidence.omissions.extend(take_gaps(&mut self.stalls));
+        evidence.omit_all(take_gaps(&mut self.stalls));
     }
 
     /// Returns whether the final reads are missing, or came too early to show a loss.

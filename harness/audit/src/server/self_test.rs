@@ -10,7 +10,7 @@ use std::ops::Range;
 use serde::Serialize;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::Capability;
@@ -73,7 +73,7 @@ pub enum Reason {
     /// The nodes wrote nothing that the control could undo.
     NothingLost,
     /// The disk model has left something out.
-    Omitted(Omission),
+    Omitted(Limit),
     /// Reads succeed without any node.
     ClientAnswers,
     /// The user's own model or checkers have accepted the runs.
@@ -220,7 +220,7 @@ impl Plan {
         let no_disks = self
             .omissions
             .iter()
-            .find(|it| matches!(it, Omission::FaultsUnavailable { .. }));
+            .find(|it| matches!(it, Limit::FaultsUnavailable { .. }));
         let reason = Reason::Omitted(no_disks.filter(|_| control.is_about_disks())?.clone());
         Some(Outcome::Inconclusive { reason })
     }
@@ -318,12 +318,12 @@ impl Plan {
             return reason.into();
         }
 
-        let completed = Omission::ServiceCompleted {
+        let completed = Limit::ServiceCompleted {
             service: group.name.clone(),
         };
         // A checker that waits for background work may be waiting for any group, even one with a port.
         let expects_work = !self.settings.eventually_limit().is_zero();
-        if plain.totals.evidence.omissions.contains(&completed) {
+        if plain.totals.evidence.has_limit(&completed) {
             Reason::Completed.into()
         } else if group.serves_a_port() && !expects_work {
             Reason::MayBeStandby.into()
@@ -366,11 +366,11 @@ impl Plan {
         let evidence = &planted.totals.evidence;
         let is_absent = |effect| evidence.effect(effect).unwrap_or(0) == 0;
         let is_own = CheckerEntry::named(self.workload.model).is_none();
-        let unreached = evidence.omissions.iter().find(|omission| match omission {
-            Omission::FileOutsideDisk { .. } => is_absent(Effect::ChangesLost),
-            Omission::DataOutsideDisk { .. }
-            | Omission::ChangeNotTracked { .. }
-            | Omission::SharedMapping => true,
+        let unreached = evidence.limits().find(|omission| match omission {
+            Limit::FileOutsideDisk { .. } => is_absent(Effect::ChangesLost),
+            Limit::DataOutsideDisk { .. }
+            | Limit::ChangeNotTracked { .. }
+            | Limit::SharedMapping => true,
             _ => false,
         });
         // Only a world sees all files. And data that a built-in checker finds again was stored somewhere.

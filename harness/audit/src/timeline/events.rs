@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::{Evidence, Limit, Omission, Symptom};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::run::events::{self, Event, Kind, Timeline};
 use tribunal_engine::run::fault_spans::fault_spans;
@@ -158,11 +158,16 @@ impl Builder {
     /// Adds the kills that have ended graceful stops.
     fn add_stop_timeouts(&mut self, evidence: &Evidence) {
         for omission in &evidence.omissions {
-            if let Omission::StopTimedOut {
+            if let Omission::Symptom(Symptom::StopTimedOut {
                 node,
                 timeout_ms,
                 at_us,
-            } = omission
+            })
+            | Omission::Limit(Limit::StopDisturbed {
+                node,
+                timeout_ms,
+                at_us,
+            }) = omission
             {
                 let lane = self.timeline.lanes.iter().position(|name| name == node);
                 self.add(Event {

@@ -23,7 +23,7 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
     };
     match (&anomaly, Incident::of(&run.verdict)) {
         (Anomaly::Property { nodes, .. }, Some(incident)) => {
-            return mark_incident(timeline, run, &incident, nodes);
+            return mark_incident(timeline, run, incident, nodes);
         }
         (Anomaly::Stuck { nodes }, Some(incident)) => {
             return mark_stall(timeline, run, incident.at_us, nodes);

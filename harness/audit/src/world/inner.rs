@@ -15,7 +15,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_engine::conclude::{Conclusion, Expectations};
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::{Evidence, Limit};
 use tribunal_engine::judge::{Outcomes, history_of};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::sweep::Finish;
@@ -166,11 +166,11 @@ impl InnerRun {
         if let Ok(gaps) = gaps {
             for gap in serde_json::from_slice::<Vec<Gap>>(&gaps)? {
                 run.evidence.omit(match gap {
-                    Gap::Counter => Omission::CounterVisible,
-                    Gap::Preemption => Omission::NoPreemption,
-                    Gap::Locks(program) => Omission::LocksNotFound { program },
-                    Gap::IoUring => Omission::IoUringRefused,
-                    Gap::Rdrand(program) => Omission::RdrandVisible { program },
+                    Gap::Counter => Limit::CounterVisible,
+                    Gap::Preemption => Limit::NoPreemption,
+                    Gap::Locks(program) => Limit::LocksNotFound { program },
+                    Gap::IoUring => Limit::IoUringRefused,
+                    Gap::Rdrand(program) => Limit::RdrandVisible { program },
                 });
             }
         }
@@ -184,7 +184,7 @@ impl InnerRun {
         let alone = Conclusion::of(&[plan], totals, Finish::Complete, Duration::ZERO, expected);
         let judged = JudgedRun {
             run,
-            doubts: [alone.decision.doubts, alone.decision.tolerated].concat(),
+            doubts: alone.decision.all_doubts(),
             accepted: accepted.to_vec(),
         };
         Ok(outcomes::write(finished_dir, judged)?)

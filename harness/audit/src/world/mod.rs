@@ -35,7 +35,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::Outcomes;
-use tribunal_engine::judge::evidence::ErrorLine;
+use tribunal_engine::judge::evidence::{ErrorLine, ErrorLines};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::declarations::Declarations;
@@ -79,6 +79,7 @@ pub(crate) use steering::{Steering, begin_test, workload_options};
 pub use trial::{FirstRun, Unfit};
 pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
+use value_probe::Probed;
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
 pub use versions::versions;
 
@@ -110,7 +111,7 @@ pub struct InVirtualTime<E> {
     fresh_copy: Arc<Mutex<FreshCopy>>,
     value_limit: ValueLimit,
     /// The result of its probe.
-    value_bytes_max: Arc<OnceLock<u64>>,
+    probed: Arc<OnceLock<Probed>>,
 }
 
 impl<E> Drop for InVirtualTime<E> {
@@ -145,7 +146,7 @@ pub fn in_virtual_time<E: JudgedApart>(
         })),
         call_budget: plan.call_budget(),
         value_limit: plan.value_limit(),
-        value_bytes_max: Arc::default(),
+        probed: Arc::default(),
         audit: audit.clone(),
         plan,
         index,
@@ -232,6 +233,12 @@ fn of_attempt(script: &Script, attempt: Attempt, branches: &mut Vec<Branch>) -> 
     script
 }
 
+/// Gives the lines of a world, which knows only the root of its seed, the whole seed.
+fn set_seed(lines: &mut ErrorLines, seed: u64) {
+    let old = std::mem::take(lines);
+    lines.extend(old.iter().cloned().map(|line| ErrorLine { seed, ..line }));
+}
+
 impl<E: Subject> InVirtualTime<E> {
     /// Returns the folder of the run that a report shows.
     fn shown_folder(&self, seed: u64) -> PathBuf {
@@ -260,7 +267,7 @@ impl<E: Subject> InVirtualTime<E> {
             ValueLimit::Known(bytes) => return *bytes,
             ValueLimit::Probed(probe) => probe,
         };
-        *self.value_bytes_max.get_or_init(|| {
+        let probed = self.probed.get_or_init(|| {
             let (script, folder) = (
                 probe.script(),
                 self.folder.join(format!("values-{}", self.index)),
@@ -279,8 +286,10 @@ impl<E: Subject> InVirtualTime<E> {
 
             // A folder that remains does no harm.
             let _ = fs::remove_dir_all(folder);
-            run.map_or(0, |run| probe.largest(&run.outcomes.history))
-        })
+            run.map(|run| probe.judge(&run.outcomes.history, &run.outcomes.verdict))
+                .unwrap_or_default()
+        });
+        probed.bytes_max
     }
 
     fn lock_fresh_copy(&self) -> MutexGuard<'_, FreshCopy> {
@@ -387,12 +396,13 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = judged?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
+        let probed = self.probed.get().filter(|_| needs_limit);
+        run.evidence
+            .omit_all(probed.and_then(|it| it.symptom.clone()));
         run.feedback.work = cpu::work(&recipe, script);
         run.feedback.has_failed = run.outcomes.verdict.answer() == Answer::Invalid;
 
-        let lines = std::mem::take(&mut run.evidence.error_lines);
-        let lines = lines.iter().cloned().map(|line| ErrorLine { seed, ..line });
-        run.evidence.error_lines.extend(lines);
+        set_seed(&mut run.evidence.error_lines, seed);
         Ok(run)
     }
 }

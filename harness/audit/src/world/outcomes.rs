@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::conclude::{Decision, Doubt, Findings};
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::{Evidence, Limit, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation};
 use tribunal_engine::judge::{Operations, Outcomes, RunStats, history_of};
 use tribunal_engine::run::coverage::{Coverage, Topic};
@@ -54,7 +54,7 @@ impl JudgedRun {
                         | Obligation::DiskWrites
                 )
             }
-            Doubt::Omitted(Omission::ScheduleIncomplete { .. }) => false,
+            Doubt::Omitted(Omission::Limit(Limit::ScheduleIncomplete { .. })) => false,
             _ => true,
         });
     }

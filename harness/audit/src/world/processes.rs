@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use rustix::io::Errno;
 use serde::de::DeserializeOwned;
 use tribunal_checkers::Answer;
 use tribunal_engine::recovery::{fresh, worn};
@@ -282,7 +283,10 @@ pub fn can_run_worlds() -> Result<(), String> {
     let tried = this_program()?.arg("world").output();
     let tried = tried.map_err(|error| error.to_string())?;
     let stderr = String::from_utf8_lossy(&tried.stderr);
-    if tried.status.success() {
+    // A full disk is no limit of the machine. The first world reports it, and the audit stays in its sandbox.
+    let is_full =
+        [Errno::NOSPC, Errno::DQUOT, Errno::FBIG].map(|it| std::io::Error::from(it).to_string());
+    if tried.status.success() || is_full.iter().any(|it| stderr.contains(it)) {
         Ok(())
     } else {
         Err(stderr.trim().to_owned())

@@ -1,11 +1,15 @@
 //! Finds the largest value that a system and its client accept.
 //!
-//! A run without faults writes ever larger values, and reads each at every node. Its verdict does not count, because a
-//! system that was written for numbers may do anything with a text.
+//! A run without faults writes ever larger values, and reads each at every node. A refusal sets the limit. A system that
+//! was written for numbers may do anything with a text, but one that stores texts must not cut a value or crash.
 
+use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::plan::script::{Script, ScriptedOperation};
-use tribunal_engine::plan::workload::large_values::{SIZES, padded};
+use tribunal_engine::plan::workload::large_values::{SIZES, is_damaged, padded};
+use tribunal_engine::util::text::shown;
 use tribunal_histories::{History, Kind, Value};
+use tribunal_report::sentences;
 
 /// The time between two operations.
 const GAP_US: u64 = 100_000;
@@ -26,7 +30,40 @@ pub struct ValueProbe {
     pub(crate) readers: usize,
 }
 
+/// Returns the argument of a compare-and-set that no value matches.
+fn wrong_comparison() -> Value {
+    Value::list([padded(0, SIZES[0]), Value::Int(0)])
+}
+
+/// The result of a probe.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Probed {
+    /// The size of the largest values that runs write.
+    pub(super) bytes_max: u64,
+    pub(super) symptom: Option<Symptom>,
+}
+
 impl ValueProbe {
+    /// Judges the run of its script. Runs then write the first size that has gone wrong, to prove that with a report.
+    pub(super) fn judge(&self, history: &History, verdict: &Verdict) -> Probed {
+        let largest = self.largest(history);
+        let next = SIZES.into_iter().find(|it| *it > largest);
+        let stores_texts = largest > 0 || history.records().any(|it| is_damaged(&it.value));
+        match next.filter(|_| stores_texts && verdict.answer() == Answer::Invalid) {
+            Some(bytes) => Probed {
+                bytes_max: bytes,
+                symptom: Some(Symptom::LargeValueMishandled {
+                    bytes,
+                    what: shown(sentences::headline(verdict)),
+                }),
+            },
+            None => Probed {
+                bytes_max: largest,
+                symptom: None,
+            },
+        }
+    }
+
     pub(super) fn script(&self) -> Script {
         let mut calls = Vec::new();
         for (number, size) in (1..).zip(SIZES) {
@@ -34,7 +71,7 @@ impl ValueProbe {
             calls.extend((0..self.readers).map(|thread| (thread, "read", Value::Nil)));
             // A comparison of numbers could take the value for its prefix.
             if self.write == "write" {
-                calls.push((0, "cas", Value::list([padded(0, SIZES[0]), Value::Int(0)])));
+                calls.push((0, "cas", wrong_comparison()));
             }
         }
 
@@ -56,12 +93,16 @@ impl ValueProbe {
     }
 
     /// Returns the size up to which all readers have seen each value, and no wrong comparison has succeeded.
-    pub(super) fn largest(&self, history: &History) -> u64 {
+    fn largest(&self, history: &History) -> u64 {
         let results: Vec<_> = history
             .records()
             .filter(|event| event.kind == Kind::Ok)
             .collect();
-        if results.iter().any(|event| &*event.function == "cas") {
+        // The probes after the script have their own comparisons, which succeed.
+        if results
+            .iter()
+            .any(|it| &*it.function == "cas" && it.value == wrong_comparison())
+        {
             return 0;
         }
 

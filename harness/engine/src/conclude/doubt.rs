@@ -7,7 +7,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::SortedSet;
 
 use crate::conclude::verdict::Status;
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::{Limit, Omission, Symptom};
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::run::coverage::Topic;
 use crate::search::sweep::Run;
@@ -41,7 +41,7 @@ pub enum Doubt {
     Nondeterministic(SortedSet<Run>),
     /// The runs have not shown something that they had to.
     Unmet(Unmet),
-    /// Some layer has left something out.
+    /// Some layer has left something out, or has seen a symptom.
     Omitted(Omission),
     /// A part of the test, such as a shard or a search, has no verdict for this reason.
     Incomplete(String),
@@ -74,12 +74,45 @@ impl Doubt {
         }
     }
 
-    /// Returns whether it defeats nothing that the user asked for.
-    fn is_minor(&self) -> bool {
+    /// Returns it in a form that a pass can hold, if it defeats nothing that the user asked for, or is accepted.
+    fn tolerate(&self, accepted: &[Topic]) -> Option<Caveat> {
+        let is_accepted = self.topic().is_some_and(|it| accepted.contains(&it));
         match self {
-            Self::Omitted(omission) => omission.topic().is_none(),
-            Self::Unmet(unmet) => unmet.need < Need::Required,
-            _ => false,
+            Self::Omitted(Omission::Symptom(it)) => it.as_accepted(accepted).map(Caveat::Limit),
+            Self::Omitted(Omission::Limit(it)) if is_accepted || it.topic().is_none() => {
+                Some(Caveat::Limit(it.clone()))
+            }
+            Self::Unmet(it) if is_accepted || it.need < Need::Required => {
+                Some(Caveat::Unmet(it.clone()))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl From<Limit> for Doubt {
+    fn from(limit: Limit) -> Self {
+        Self::Omitted(limit.into())
+    }
+}
+
+/// Something that was not tested, and that may stand beside a pass. It cannot be a symptom:
+///
+/// ```compile_fail
+/// # use tribunal_engine::{conclude::Caveat, judge::obligation::Symptom};
+/// let excused = Caveat::Limit(Symptom::NoFreshCopy);
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Caveat {
+    Limit(Limit),
+    Unmet(Unmet),
+}
+
+impl From<&Caveat> for Doubt {
+    fn from(caveat: &Caveat) -> Self {
+        match caveat {
+            Caveat::Limit(limit) => limit.clone().into(),
+            Caveat::Unmet(unmet) => Self::Unmet(unmet.clone()),
         }
     }
 }
@@ -97,16 +130,40 @@ pub struct Pass(());
 pub struct Decision {
     /// The verdict.
     pub status: Status,
-    /// Why the verdict is not better.
-    pub doubts: Vec<Doubt>,
+    /// Empty in a pass.
+    doubts: Vec<Doubt>,
     /// The doubts that are minor, or that the user accepts.
-    pub tolerated: Vec<Doubt>,
+    pub caveats: Vec<Caveat>,
 }
 
 impl Decision {
+    /// Returns why the verdict is not better.
+    pub fn doubts(&self) -> &[Doubt] {
+        &self.doubts
+    }
+
+    /// Drops doubts that a report should not show. The verdict stays.
+    pub fn retain_doubts(&mut self, keeps: impl FnMut(&Doubt) -> bool) {
+        self.doubts.retain(keeps);
+    }
+
+    /// Lists the caveats as doubts.
+    pub fn tolerated(&self) -> impl Iterator<Item = Doubt> {
+        self.caveats.iter().map(Doubt::from)
+    }
+
+    /// Lists the doubts and the caveats, from which it can be decided again.
+    pub fn all_doubts(&self) -> Vec<Doubt> {
+        self.doubts
+            .iter()
+            .cloned()
+            .chain(self.tolerated())
+            .collect()
+    }
+
     /// Returns the topics under which the user has accepted a doubt.
     pub fn accepted(&self) -> SortedSet<Topic> {
-        self.tolerated.iter().filter_map(Doubt::topic).collect()
+        self.tolerated().filter_map(|it| it.topic()).collect()
     }
 }
 
@@ -167,11 +224,9 @@ impl Findings {
 }
 
 /// Decides a verdict from what the checkers have `found`, and from the doubts about the test.
-pub(super) fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision {
-    let is_tolerated = |doubt: &Doubt| {
-        doubt.is_minor() || doubt.topic().is_some_and(|topic| accepted.contains(&topic))
-    };
-    let (tolerated, doubts): (Vec<_>, Vec<_>) = doubts.into_iter().partition(is_tolerated);
+pub(super) fn decide(found: Answer, mut doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision {
+    let mut caveats = Vec::new();
+    doubts.retain(|it| it.tolerate(accepted).map(|it| caveats.push(it)).is_none());
 
     let differs = |doubt: &Doubt| matches!(doubt, Doubt::Nondeterministic(_));
     let status = match found {
@@ -183,16 +238,16 @@ pub(super) fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> D
     Decision {
         status,
         doubts,
-        tolerated,
+        caveats,
     }
 }
 
 /// Returns the doubt for an omission. No waiver excuses a final operation that fails only sometimes.
 pub(super) fn of_omission(omission: Omission, totals: &Totals) -> Doubt {
-    if let Omission::FinalOperationFailed {
+    if let Omission::Symptom(Symptom::FinalOperationFailed {
         function: Some(function),
         ..
-    } = &omission
+    }) = &omission
         && totals
             .coverage
             .values()
@@ -232,29 +287,57 @@ pub(super) fn undecided(totals: &Totals) -> Vec<Doubt> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::judge::evidence::{Evidence, Harmless};
     use crate::judge::obligation::Obligation;
 
     #[test]
     fn only_omissions_that_defeat_a_request_prevent_a_pass() {
         let decided = |found, omission, accepted: &[Topic]| {
-            let decision = decide(found, vec![Doubt::Omitted(omission)], accepted);
-            (decision.status.answer(), decision.tolerated.len())
+            let decision = decide(
+                found,
+                vec![Doubt::Omitted(Omission::Limit(omission))],
+                accepted,
+            );
+            (decision.status.answer(), decision.caveats.len())
         };
         let (valid, unknown, invalid) = (Answer::Valid, Answer::Unknown, Answer::Invalid);
-        assert_eq!(decided(valid, Omission::WrittenBack, &[]), (valid, 1));
+        assert_eq!(decided(valid, Limit::WrittenBack, &[]), (valid, 1));
         assert_eq!(
-            decided(valid, Omission::SharedMapping, &[Topic::Nodes]),
+            decided(valid, Limit::SharedMapping, &[Topic::Nodes]),
             (unknown, 0)
         );
         assert_eq!(
-            decided(valid, Omission::SharedMapping, &[Topic::Faults]),
+            decided(valid, Limit::SharedMapping, &[Topic::Faults]),
             (valid, 1)
         );
         assert_eq!(
-            decided(unknown, Omission::SharedMapping, &Topic::ALL),
+            decided(unknown, Limit::SharedMapping, &Topic::ALL),
             (unknown, 1)
         );
-        assert_eq!(decided(invalid, Omission::SharedMapping, &[]), (invalid, 0));
+        assert_eq!(decided(invalid, Limit::SharedMapping, &[]), (invalid, 0));
+    }
+
+    #[test]
+    fn a_symptom_passes_only_on_the_users_word() {
+        let failover = || Symptom::NoFailover {
+            absent: "n1".to_owned(),
+        };
+        for (symptom, harmless, accepted, answer) in [
+            (failover(), &[][..], &Topic::ALL[..], Answer::Unknown),
+            (failover(), &[Harmless::NoFreshCopy], &[], Answer::Unknown),
+            (failover(), &[Harmless::NoFailover], &[], Answer::Valid),
+            (Symptom::NoFreshCopy, &[], &[Topic::Faults], Answer::Unknown),
+            (Symptom::NoFreshCopy, &[], &[Topic::Nodes], Answer::Valid),
+        ] {
+            let mut evidence = Evidence::default();
+            evidence.omit(symptom.clone());
+            evidence.declare_harmless(harmless);
+
+            let doubts = evidence.omissions.into_iter().map(Doubt::Omitted);
+            let decision = decide(Answer::Valid, doubts.collect(), accepted);
+            assert_eq!(decision.status.answer(), answer, "{symptom:?} {harmless:?}");
+            assert_eq!(decision.all_doubts().len(), 1);
+        }
     }
 
     #[test]
@@ -262,7 +345,7 @@ mod tests {
         let decided = |need, count, accepted: &[Topic]| {
             let rows = [Row::new(Obligation::Leader, need, count)];
             let decision = decide(Answer::Valid, Doubt::among(&rows), accepted);
-            (decision.status.answer(), decision.tolerated.len())
+            (decision.status.answer(), decision.caveats.len())
         };
         assert_eq!(decided(Need::Required, 1, &[]), (Answer::Valid, 0));
         assert_eq!(decided(Need::Required, 0, &[]), (Answer::Unknown, 0));

@@ -14,10 +14,10 @@ use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::SortedSet;
 
 use doubt::decide;
-pub use doubt::{Decision, Doubt, Findings, Pass};
+pub use doubt::{Caveat, Decision, Doubt, Findings, Pass};
 
 use crate::investigate::regression::Standing;
-use crate::judge::evidence::Evidence;
+use crate::judge::evidence::{Evidence, Omission};
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::judge::{LINEARIZABILITY, violated_by};
 use crate::run::coverage::Topic;
@@ -102,7 +102,11 @@ impl Conclusion {
         }
         if found != Answer::Invalid {
             let mut omissions = totals.evidence.omissions.clone();
-            omissions.extend(all.iter().flat_map(|it| it.omissions.clone()));
+            omissions.extend(
+                all.iter()
+                    .flat_map(|it| it.omissions.clone())
+                    .map(Omission::Limit),
+            );
             doubts.extend(
                 omissions
                     .into_iter()
@@ -149,8 +153,7 @@ impl Conclusion {
         let mut doubts = Doubt::among(&rows);
         let mut answer = Answer::Valid;
         if has_swept {
-            doubts.append(&mut self.decision.doubts);
-            doubts.append(&mut self.decision.tolerated);
+            doubts.extend(self.decision.all_doubts());
             answer = self.totals.answer();
         } else if doubts.is_empty() && !standings.iter().any(Standing::has_verdict) {
             doubts.push(Doubt::Incomplete(

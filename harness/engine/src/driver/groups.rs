@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 
 use super::{Driver, Found};
-use crate::investigate::regression::Symptom;
+use crate::investigate::regression::FailureKind;
 use crate::judge::Outcomes;
 use crate::search::sweep::Run;
 
@@ -19,7 +19,7 @@ const COMPARED_MAX: usize = 8;
 const SYMPTOMS_MAX: usize = 6;
 
 #[derive(Default)]
-pub(super) struct Groups(BTreeMap<Symptom, Group>);
+pub(super) struct Groups(BTreeMap<FailureKind, Group>);
 
 #[derive(Default)]
 struct Group {
@@ -30,7 +30,7 @@ struct Group {
 
 impl Groups {
     pub(super) fn add(&mut self, run: Run, outcomes: &Outcomes) {
-        let Some(symptom) = Symptom::of_run(outcomes) else {
+        let Some(symptom) = FailureKind::of_run(outcomes) else {
             return;
         };
         let group = self.0.entry(symptom).or_default();
@@ -92,7 +92,7 @@ impl Driver<'_> {
 
     /// Returns the index of the failure that explains a run. If none does, the run is investigated as a new one.
     fn assign(&mut self, plan: usize, run: Outcomes) -> Result<usize> {
-        let symptom = Symptom::of_run(&run).unwrap_or_default();
+        let symptom = FailureKind::of_run(&run).unwrap_or_default();
         let stop = || self.test.is_interrupted();
         let explains = |Found { finding, .. }: &Found| {
             let mut needs = finding.needs.iter();

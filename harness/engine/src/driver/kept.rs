@@ -8,8 +8,8 @@ use super::unchecked::unchecked;
 use super::{Driver, KeptRun, Phase, Test};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{
-    Checks, Injected, Needs, Regression, Rerun, Standing, State, Symptom, assertion_named, damage,
-    known_in,
+    Checks, FailureKind, Injected, Needs, Regression, Rerun, Standing, State, assertion_named,
+    damage, known_in,
 };
 use crate::investigate::shrink::{Allowance, Budget, search_near};
 use crate::investigate::{Effort, Investigator};
@@ -88,7 +88,7 @@ impl Kept {
     }
 
     /// Returns whether a symptom is that of an assertion which a correct program must still reach.
-    pub fn must_reach(&self, symptom: &Symptom, seen: &Assertions) -> bool {
+    pub fn must_reach(&self, symptom: &FailureKind, seen: &Assertions) -> bool {
         let Violated::Assertion(message) = Violated::named(&symptom.property) else {
             return false;
         };
@@ -136,7 +136,7 @@ impl Kept {
         script: &Script,
         stop: &dyn Fn() -> bool,
     ) -> Option<Regression> {
-        let symptom = &Symptom::of_run(run)?;
+        let symptom = &FailureKind::of_run(run)?;
         if !entry.symptom.matches(symptom) {
             return None;
         }
@@ -263,7 +263,7 @@ impl Driver<'_> {
             recording = subject.artifacts(&run).recording.filter(|it| it.exists());
         }
 
-        let mut finding = match Symptom::of_run(&run) {
+        let mut finding = match FailureKind::of_run(&run) {
             None => None,
             Some(symptom) if entry.accepted.is_none() && entry.symptom.matches(&symptom) => {
                 Some(describe(entry, subject, run, stop)?)

@@ -3,7 +3,7 @@
 use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, History, NodeId, SortedMap, Trace};
 
-use crate::investigate::regression::{Needs, Symptom};
+use crate::investigate::regression::{FailureKind, Needs};
 use crate::judge::Outcomes;
 use crate::judge::anomaly::Anomaly;
 use crate::plan::script::Script;
@@ -22,7 +22,7 @@ pub struct Finding {
     pub run: Outcomes,
     /// All seeds that fail this way.
     pub seeds: Vec<u64>,
-    pub symptom: Symptom,
+    pub symptom: FailureKind,
     /// The kinds of faults without which it does not fail, if they are known.
     pub needs: Option<Needs>,
     /// True if these two identify it, and not only the violated property.

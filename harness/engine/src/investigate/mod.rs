@@ -17,7 +17,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::{History, Process, SortedMap};
 
 use crate::investigate::finding::Finding;
-use crate::investigate::regression::{Symptom, known_in};
+use crate::investigate::regression::{FailureKind, known_in};
 use crate::investigate::shrink::{Budget, ShrinkProgress};
 use crate::judge::Outcomes;
 use crate::judge::anomaly::Anomaly;
@@ -55,7 +55,7 @@ impl Investigator<'_> {
         let mut finding = Finding {
             subject: subject.describe(),
             seeds,
-            symptom: Symptom::of_run(&run).unwrap_or_default(),
+            symptom: FailureKind::of_run(&run).unwrap_or_default(),
             is_grouped: groups_failures(subject),
             needs: None,
             script: None,
@@ -188,7 +188,7 @@ impl Investigator<'_> {
             self.progress,
         );
         if let Some((run, shrinking)) = shrunk.smaller {
-            if let Some(worse) = Symptom::of_run(&run).filter(Symptom::is_lasting) {
+            if let Some(worse) = FailureKind::of_run(&run).filter(FailureKind::is_lasting) {
                 finding.symptom = worse;
             }
             (finding.history, finding.verdict) = (run.history, run.verdict);

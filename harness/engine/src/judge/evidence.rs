@@ -1,8 +1,8 @@
 //! What a run shows apart from its verdict: what its faults did, and what was left out.
 //!
 //! For example, a server keeps its log in `/tmp`, and passes a run with five power failures. The run's evidence is
-//! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the omission `DataOutsideDisk`. A sweep adds up the evidence of its
-//! runs, and [`decide`](crate::conclude::decide) turns this omission into an unknown verdict.
+//! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the limit `DataOutsideDisk`. A sweep adds up the evidence of its
+//! runs, and [`decide`](crate::conclude::decide) turns this limit into an unknown verdict.
 
 mod error_lines;
 mod isolation;
@@ -14,7 +14,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::isolation::IsolationLevels;
 use crate::judge::obligation::{Counts, Scope};
-pub use crate::judge::obligation::{Omission, SkippedCrash};
+pub use crate::judge::obligation::{Harmless, Limit, Omission, SkippedCrash, Symptom};
 pub use crate::plan::nemesis::{Effect, Effects};
 use crate::run::assertions::Assertions;
 
@@ -36,7 +36,7 @@ pub struct Evidence {
     /// For each obligation that every run must meet, the lowest seed that did not.
     #[serde(default)]
     pub missed: Counts,
-    /// What was left out.
+    /// The limits of the test, and the symptoms of the system.
     pub omissions: SortedSet<Omission>,
     /// The results of the assertions inside the system.
     pub assertions: Assertions,
@@ -75,9 +75,51 @@ impl Evidence {
         self.effects.get(&effect).copied()
     }
 
-    /// Records that something was left out.
-    pub fn omit(&mut self, omission: Omission) {
-        self.omissions.insert(omission);
+    /// Records a limit or a symptom.
+    pub fn omit(&mut self, omission: impl Into<Omission>) {
+        self.omissions.insert(omission.into());
+    }
+
+    pub fn omit_all(&mut self, all: impl IntoIterator<Item = impl Into<Omission>>) {
+        self.omissions.extend(all.into_iter().map(Into::into));
+    }
+
+    pub fn limits(&self) -> impl Iterator<Item = &Limit> {
+        self.omissions.iter().filter_map(|it| match it {
+            Omission::Limit(limit) => Some(limit),
+            Omission::Symptom(_) => None,
+        })
+    }
+
+    pub fn symptoms(&self) -> impl Iterator<Item = &Symptom> {
+        self.omissions.iter().filter_map(|it| match it {
+            Omission::Symptom(symptom) => Some(symptom),
+            Omission::Limit(_) => None,
+        })
+    }
+
+    pub fn has_limit(&self, limit: &Limit) -> bool {
+        self.limits().any(|it| it == limit)
+    }
+
+    /// Turns the symptoms that a subject file has declared into limits.
+    pub fn declare_harmless(&mut self, declared: &[Harmless]) {
+        let all = std::mem::take(&mut self.omissions).into_iter();
+        self.omit_all(all.map(|omission| match &omission {
+            Omission::Symptom(it) => it.as_harmless(declared).map_or(omission, Into::into),
+            Omission::Limit(_) => omission,
+        }));
+    }
+
+    /// Forgets what follows from the early end of a run: faults and final operations that it lacks.
+    pub(crate) fn excuse_early_end(&mut self) {
+        self.omissions.retain(|it| {
+            !matches!(
+                it,
+                Omission::Limit(Limit::ScheduleIncomplete { .. })
+                    | Omission::Symptom(Symptom::FinalOperationFailed { .. })
+            )
+        });
     }
 
     /// Adds the evidence of the run with this seed.
@@ -126,9 +168,10 @@ impl Evidence {
             let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
             if examples
                 .iter()
-                .any(|it| matches!(it, Omission::ErrorTookEffect { .. }))
+                .any(|it| matches!(it, Omission::Limit(Limit::ErrorTookEffect { .. })))
             {
-                examples.retain(|it| !matches!(it, Omission::RefusalNotListed { .. }));
+                examples
+                    .retain(|it| !matches!(it, Omission::Limit(Limit::RefusalNotListed { .. })));
             }
             examples.dedup_by(|later, first| later.is_like(first));
             self.omissions = examples.into_iter().collect();

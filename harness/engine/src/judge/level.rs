@@ -19,7 +19,7 @@ use tribunal_histories::{History, Kind, Operation, Outcome, Value};
 
 pub use self::objects::Objects;
 use super::anomaly::decisive;
-use super::evidence::{Evidence, Omission};
+use super::evidence::{Evidence, Limit};
 use super::obligation::Obligation;
 use super::{history_of, holds};
 use crate::plan::model::ModelTraits;
@@ -165,7 +165,7 @@ pub fn add_evidence(history: &History, verdict: &Verdict, evidence: &mut Evidenc
 
     let mut notes = verdict.parts.iter().flat_map(|it| &it.parts);
     if notes.any(|it| it.checker == WITHOUT_DELETES) {
-        evidence.omit(Omission::DeletesNotOrdered);
+        evidence.omit(Limit::DeletesNotOrdered);
     }
 }
 

@@ -10,6 +10,7 @@ pub mod evidence;
 pub mod level;
 pub mod obligation;
 pub mod outcomes;
+pub mod refusals;
 pub mod violated;
 
 pub use outcomes::*;

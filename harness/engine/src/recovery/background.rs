@@ -12,7 +12,7 @@ use super::probes::{self, client_nodes};
 use super::progress::{pursue, require};
 use super::system::{Hold, Pool, Recoverable};
 use super::work::{Blame, Lock, Part, Question, Topic, Work};
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::Symptom;
 use crate::util::text::shown;
 
 /// Limit on the orders of one burst, for each worker.
@@ -31,9 +31,6 @@ const WATCHES_MAX: usize = 4;
 /// The number of holds after which a lock is in regular use.
 const HOLDS_MIN: usize = 3;
 
-/// A regular holder may have stopped if others have taken its lock this many times since.
-const MISSED_TURNS: usize = 10;
-
 /// Counts the workers and finds the locks of a fresh copy.
 pub(super) fn measure(system: &mut dyn Recoverable) {
     for index in 0..system.pools().len() {
@@ -51,7 +48,13 @@ pub(super) fn measure(system: &mut dyn Recoverable) {
         });
     }
 
-    system.record_mut().baseline.locks = watch_locks(system);
+    let (began_us, locks) = (system.now_us(), watch_locks(system));
+    let (holds, watched) = (
+        system.holds().unwrap_or_default(),
+        began_us..system.now_us(),
+    );
+    let baseline = &mut system.record_mut().baseline;
+    (baseline.holders, baseline.locks) = (regular_holders(&holds, &locks, watched), locks);
     system.record_mut().baseline.workers = system
         .pools()
         .iter()
@@ -70,7 +73,8 @@ pub fn examine(system: &mut dyn Recoverable) {
             .iter()
             .map(|it| active_workers(it, early.clone()).len())
             .collect();
-        record.baseline.locks = regular_locks(&holds, early);
+        record.baseline.locks = regular_locks(&holds, early.clone());
+        record.baseline.holders = regular_holders(&holds, &record.baseline.locks, early);
     }
 
     for (index, count) in record
@@ -155,7 +159,7 @@ fn await_workers(system: &mut dyn Recoverable, index: usize, count: usize, heale
         order_burst(system, &pool, &mut bursts);
 
         let work = |node| {
-            let gap = Blame::Gap(Omission::WorkerIdle {
+            let gap = Blame::gap(Symptom::WorkerIdle {
                 node: format!("{node}"),
             });
             let blame = if had_backlog {
@@ -197,6 +201,27 @@ fn regular_locks(holds: &[Hold], period_us: Range<u64>) -> BTreeSet<Lock> {
     locks.into_keys().cloned().collect()
 }
 
+/// Counts for each property the nodes that keep taking one of these locks in a period.
+fn regular_holders(
+    holds: &[Hold],
+    locks: &BTreeSet<Lock>,
+    period_us: Range<u64>,
+) -> BTreeMap<String, usize> {
+    let mut turns: BTreeMap<_, usize> = BTreeMap::new();
+    for hold in holds
+        .iter()
+        .filter(|it| locks.contains(&it.lock) && period_us.contains(&it.at_us))
+    {
+        *turns.entry((&hold.lock.property, hold.node)).or_default() += 1;
+    }
+
+    let mut holders = BTreeMap::new();
+    for ((property, _), _) in turns.into_iter().filter(|it| it.1 >= HOLDS_MIN) {
+        *holders.entry(property.clone()).or_default() += 1;
+    }
+    holders
+}
+
 /// Returns the locks that a copy takes regularly from now on. A lock may be taken only for a request.
 pub(super) fn watch_locks(system: &mut dyn Recoverable) -> BTreeSet<Lock> {
     let (began_us, mut locks) = (system.now_us(), BTreeSet::new());
@@ -229,36 +254,63 @@ fn await_locks(system: &mut dyn Recoverable, healed_us: u64) {
         for hold in holds.iter().filter(|it| it.at_us >= healed_us) {
             idle.remove(&hold.lock);
         }
-        idle.iter()
-            .map(|lock| work_of_lock(lock, &holds, began_us))
-            .collect()
-    });
-
-    let all = system.holds().unwrap_or_default();
-    let retaken = BTreeSet::from_iter(
-        all.iter()
-            .filter(|it| it.at_us >= healed_us)
-            .map(|it| &it.lock.property),
-    );
-    for (lock, holds) in by_lock(&all) {
-        let (omissions, property) = (&mut system.record_mut().omissions, lock.property.clone());
-        let (earlier, latest) = holds.split_at(holds.len().saturating_sub(MISSED_TURNS));
-        if holds
-            .last()
-            .is_some_and(|it| it.is_abandoned || it.is_released && !retaken.contains(&property))
-            && !idle.contains(lock)
-        {
-            omissions.push(Omission::LockNotRetaken { property });
-        } else if let Some(hold) = earlier
-            .iter()
-            .find(|hold| latest.iter().all(|it| it.node != hold.node))
-        {
-            omissions.push(Omission::HolderIdle {
-                node: hold.node.to_string(),
-                property,
-            });
+        let mut pending =
+            Vec::from_iter(idle.iter().map(|lock| work_of_lock(lock, &holds, began_us)));
+        if pending.is_empty() {
+            pending.extend(abandoned_locks(&holds));
+            pending.extend(idle_holders(system, &holds, healed_us));
         }
+        pending
+    });
+}
+
+fn part_of(lock: &Lock) -> Part {
+    Part::Lock {
+        property: shown(&lock.property),
+        key: shown(&lock.key),
     }
+}
+
+/// Lists the locks whose last holder has died with them. Nobody may want them any more.
+fn abandoned_locks(holds: &[Hold]) -> Vec<Work> {
+    let mut locks = by_lock(holds);
+    locks.retain(|_, holds| holds.last().is_some_and(|it| it.is_abandoned));
+
+    let work = |lock: &Lock| {
+        let property = lock.property.clone();
+        Work::new(
+            part_of(lock),
+            NodeSet::EMPTY,
+            Blame::gap(Symptom::LockNotRetaken { property }),
+        )
+    };
+    locks.into_keys().map(work).collect()
+}
+
+/// Names a node that has stopped taking a lock, for each property that has fewer holders than in the baseline.
+fn idle_holders(system: &dyn Recoverable, holds: &[Hold], healed_us: u64) -> Vec<Work> {
+    let holders = &system.record().baseline.holders;
+    let idle = holders.iter().filter_map(|(property, count)| {
+        let holds = holds.iter().filter(|it| it.lock.property == *property);
+        let active = NodeSet::from_iter(
+            holds
+                .clone()
+                .filter(|it| it.at_us >= healed_us)
+                .map(|it| it.node),
+        );
+        let idle = holds.filter(|_| active.len() < *count);
+        let hold = idle
+            .rev()
+            .find(|it| system.members().without(active).contains(it.node))?;
+
+        let (node, property) = (hold.node.to_string(), property.clone());
+        Some(Work::new(
+            part_of(&hold.lock),
+            NodeSet::of(hold.node),
+            Blame::gap(Symptom::HolderIdle { node, property }),
+        ))
+    });
+    idle.collect()
 }
 
 /// Returns the work of a lock that nobody has taken since the faults. Its users may simply have finished.
@@ -266,10 +318,6 @@ fn work_of_lock(lock: &Lock, holds: &[Hold], age_us: u64) -> Work {
     let mut holds = holds.iter().filter(|it| it.lock == *lock);
     let (holders, last) = (holds.clone().map(|it| it.node).collect(), holds.next_back());
 
-    let part = Part::Lock {
-        property: shown(&lock.property),
-        key: shown(&lock.key),
-    };
     let blame = Blame::Certain.unless_worn(Question {
         age_us,
         topic: Topic::Lock(lock.clone()),
@@ -287,6 +335,6 @@ fn work_of_lock(lock: &Lock, holds: &[Hold], age_us: u64) -> Work {
             )
         }),
         worked_us: last.map(|it| it.at_us),
-        ..Work::new(part, holders, blame)
+        ..Work::new(part_of(lock), holders, blame)
     }
 }

@@ -14,6 +14,9 @@ use super::workload::Reply;
 use crate::judge::evidence::RecoverySummary;
 use crate::util::text::shown;
 
+/// The number of attempts in a sample of one kind of operation at one node.
+pub(super) const SAMPLE: u32 = 20;
+
 /// The result of examining a system without faults. Recorded worlds store it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Baseline {
@@ -27,6 +30,9 @@ pub struct Baseline {
     pub(super) workers: Vec<usize>,
     /// The locks that are taken regularly.
     pub(super) locks: BTreeSet<Lock>,
+    /// For each property of those locks, the number of nodes that take it regularly.
+    #[serde(default)]
+    pub(super) holders: BTreeMap<String, usize>,
     /// The nodes that report log entries.
     pub reporting: NodeSet,
     pub(super) outages: Vec<Survival>,
@@ -47,7 +53,11 @@ pub(super) struct KindCounts {
     pub(super) untried: usize,
     /// True if a node that serves it also fails it sometimes.
     pub(super) is_flaky: bool,
+    /// The successes in a [sample](super::reliability), or 0 if none was taken.
+    #[serde(default)]
+    pub(super) successes: u32,
     /// The patterns of its errors, if it is one of the user's operations.
+    #[serde(default)]
     pub(super) errors: BTreeSet<String>,
     /// `serving` for each key that was examined and has succeeded.
     pub(super) keys: Vec<(Value, usize)>,
@@ -74,6 +84,14 @@ impl Baseline {
     /// Returns the number of nodes that serve a kind of operation.
     pub fn serving(&self, kind: &str) -> usize {
         self.of(kind).map_or(0, |it| it.serving)
+    }
+
+    /// Returns the nodes without which a fresh copy did not serve.
+    pub fn needed(&self) -> NodeSet {
+        self.outages
+            .iter()
+            .flat_map(|it| it.needed().iter())
+            .collect()
     }
 
     pub fn is_flaky(&self, kind: &str) -> bool {
@@ -190,6 +208,16 @@ impl Samples {
             .get(counts.len().saturating_sub(1) / 2)
             .copied()
             .unwrap_or_default()
+    }
+
+    /// Estimates the successes in a [`SAMPLE`] from the few operations before the first fault, which may have been lucky.
+    pub(super) fn presumed_successes(&self) -> u32 {
+        let is_steady = |replies: &Vec<Reply>| replies.len() > 3 && replies[0] == Reply::Done;
+        if !self.is_flaky() && self.0.values().any(is_steady) {
+            SAMPLE - 1
+        } else {
+            0
+        }
     }
 
     pub(super) fn has_success(&self) -> bool {

@@ -243,6 +243,7 @@ impl Census {
                 serving: highest(Reply::Done),
                 answering: highest(Reply::Indefinite),
                 untried: 0,
+                successes: 0,
                 is_flaky: self.is_flaky
                     || rows
                         .clone()

@@ -11,7 +11,7 @@ use super::baseline::Quota;
 use super::record::Record;
 use super::work::{Blame, Part, Work, text_of, with_rarest_error};
 use super::workload::{Ended, Reply};
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::Symptom;
 use crate::plan::declarations::defaults::{CRASH, usual_name};
 use crate::plan::declarations::{Declarations, Effect};
 use crate::plan::generator::Call;
@@ -156,7 +156,7 @@ impl Finals<'_> {
     }
 
     /// Names a final operation that no client got an answer to, or a node that is `serving` but answered none of them.
-    pub fn omission(&self, serving: NodeSet, label: impl Fn(NodeId) -> String) -> Option<Omission> {
+    pub fn omission(&self, serving: NodeSet, label: impl Fn(NodeId) -> String) -> Option<Symptom> {
         let answering = NodeSet::from_iter(
             self.all()
                 .filter(|it| it.kind == Kind::Ok)
@@ -164,7 +164,7 @@ impl Finals<'_> {
         );
         if let Some((operation, last)) = self.unanswered().pop_first() {
             let function = Some(last.call.function.to_owned());
-            return Some(Omission::FinalOperationFailed {
+            return Some(Symptom::FinalOperationFailed {
                 operation,
                 function,
                 error: Some(text_of(&last.value)),
@@ -176,7 +176,7 @@ impl Finals<'_> {
                 && self.quota(&it.call, serving.len()).is_all
         })?;
         let operation = format!("{} at {}", self.name(&failed.call), label(failed.node));
-        Some(Omission::FinalOperationFailed {
+        Some(Symptom::FinalOperationFailed {
             operation,
             function: None,
             error: Some(text_of(&failed.value)),

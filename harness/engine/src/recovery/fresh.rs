@@ -11,7 +11,8 @@ use super::baseline::Baseline;
 use super::census::Census;
 use super::probes::{self, client_nodes};
 use super::progress::pursue_for;
-use super::survival::{OutagePlan, Survival};
+use super::reliability;
+use super::survival::{Method, OutagePlan, Survival};
 use super::system::Recoverable;
 use super::trial::{self, QUICK_US, Trial};
 use super::work::{Blame, Part, Work};
@@ -63,6 +64,7 @@ pub fn examine(
             ..census.count(system)
         };
         background::measure(system);
+        reliability::measure(system);
         system.record_mut().baseline.reporting =
             system.replicas().iter().map(|it| it.node).collect();
     }
@@ -109,6 +111,7 @@ fn examine_outages(
 ) {
     for index in 0..system.record().baseline.outages.len() {
         let plan = system.record().baseline.outages[index].plan;
+        let mut has_restarted = false;
         while let Some(away) = system.record().baseline.outages[index].next() {
             let limit_us = system.limit_us();
             let (settle_us, wait_us) = match away.len() <= plan.tolerates {
@@ -126,6 +129,7 @@ fn examine_outages(
             let trial = trial::try_outage(system, &plan, away, wait_us, |system| {
                 loses_keys = loses_keys
                     || plan.tolerates == 0 && !trial::serves_each_key(system, &plan, away);
+                (!loses_keys).then(|| trial::keep_up_load(system, &plan, away))?
             });
 
             let has_failed =
@@ -141,6 +145,7 @@ fn examine_outages(
                     survival.failed.push(away);
                     survival.waited_us = wait_us;
                 }
+                _ if has_restarted && has_failed => survival.failed_after_restart.push(away),
                 _ => return,
             }
 
@@ -148,7 +153,33 @@ fn examine_outages(
             if has_failed {
                 return;
             }
-            is_new = false;
+            (is_new, has_restarted) = (false, plan.method == Method::Kill);
+        }
+
+        if has_restarted && !survives_last_restart(system, index) {
+            return save(&system.record().baseline);
         }
     }
+}
+
+/// Repeats the first outage of a plan, which needs the nodes that were restarted last. Returns whether the copy serves.
+fn survives_last_restart(system: &mut dyn Recoverable, index: usize) -> bool {
+    let Survival {
+        plan, ref survived, ..
+    } = system.record().baseline.outages[index];
+    let [first, _, ..] = survived[..] else {
+        return true;
+    };
+
+    trial::await_rejoin(system, &plan);
+    let wait_us = QUICK_US.min(system.limit_us());
+    let has_failed = matches!(
+        trial::try_outage(system, &plan, first, wait_us, |_| None),
+        Trial::Failed(_)
+    );
+    let survival = &mut system.record_mut().baseline.outages[index];
+    survival
+        .failed_after_restart
+        .extend(has_failed.then_some(first));
+    !has_failed
 }

@@ -15,6 +15,7 @@
 //! |---|---|
 //! | [`fresh`] | examines a fresh copy, which gives the [`Baseline`] |
 //! | [`operations`], [`finals`] | require each kind of operation and each key at as many nodes |
+//! | `reliability` | requires them to succeed about as often |
 //! | [`outages`] | requires the system to survive as many outages |
 //! | [`replicas`], [`background`] | require replicas to catch up, and workers and locks to go on |
 //! | [`worn`] | excuses what also stops without faults |
@@ -32,6 +33,7 @@ pub mod outages;
 pub mod probes;
 pub mod progress;
 mod record;
+mod reliability;
 pub mod replicas;
 mod shortfall;
 pub mod stability;
@@ -47,9 +49,10 @@ mod workload;
 pub mod worn;
 
 pub use self::baseline::Baseline;
+pub use self::progress::REPEATING_US;
 pub use self::record::Record;
 pub use self::survival::{Method, OutagePlan};
 pub use self::system::{Hold, Job, Pool, Recoverable};
 pub use self::unused::UnusedCalls;
-pub use self::work::{Blame, Lock, Part, Stall, Work, take_gaps, text_of};
+pub use self::work::{Blame, Lock, Part, Stall, Work, error_pattern, take_gaps, text_of};
 pub use self::workload::{Ended, Reply, Workload};

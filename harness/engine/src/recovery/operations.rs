@@ -7,11 +7,12 @@ use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 use super::probes::{self, FLAKY_TRIES, client_nodes};
 use super::progress::{pursue, require};
 use super::record::{Record, Service};
+use super::reliability;
 use super::shortfall::Shortfall;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
 use super::workload::Reply;
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::{Limit, Omission, Symptom};
 use crate::util::text::shown;
 
 /// Limit on the keys without an answer, for each kind, node and round. Each takes a timeout, and burdens the checker.
@@ -25,6 +26,7 @@ pub fn examine(system: &mut dyn Recoverable) {
     if system.record().calls.is_some() {
         examine_kinds(system);
         examine_keys(system);
+        reliability::examine(system);
     }
 }
 
@@ -217,9 +219,12 @@ fn untried_kinds(record: &Record) -> Vec<Omission> {
     });
     let has_other_update = record.last_update_us() > record.healed_us;
     untried
-        .map(|(kind, _)| Omission::OperationNotRetried {
-            operation: shown(kind),
-            has_other_update,
+        .map(|(kind, _)| {
+            Limit::OperationNotRetried {
+                operation: shown(kind),
+                has_other_update,
+            }
+            .into()
         })
         .collect()
 }
@@ -287,7 +292,7 @@ fn examine_keys(system: &mut dyn Recoverable) {
     });
     for work in work(record, &exhausted, nodes) {
         if let Part::Key(key) = &work.part {
-            let gap = Blame::Gap(Omission::KeyNotRetried { key: key.clone() });
+            let gap = Blame::gap(Symptom::KeyNotRetried { key: key.clone() });
             let blame = match work.blame {
                 Blame::UnlessWorn { question, .. } => gap.unless_worn(question),
                 _ => gap,

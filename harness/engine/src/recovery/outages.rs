@@ -11,9 +11,9 @@ use super::baseline::Baseline;
 use super::probes::client_nodes;
 use super::survival::{OutagePlan, Survival, neighbours};
 use super::system::Recoverable;
-use super::trial::{QUICK_US, Trial, await_rejoin, rest, try_outage};
+use super::trial::{QUICK_US, Trial, await_rejoin, keep_up_load, rest, try_outage};
 use super::work::Blame;
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::{Limit, Symptom};
 
 /// The first try of an outage waits at least this many times the slowest failover of the fresh copy.
 const QUICK_FACTOR: u64 = 3;
@@ -40,6 +40,8 @@ pub struct Demand {
     /// True if a fresh copy has survived all that `tolerates` promises. Otherwise each run must test that.
     pub is_promise_kept: bool,
     quick_us: u64,
+    /// True if restarted nodes count as down until they have had the full time to recover.
+    is_slow_to_rejoin: bool,
 }
 
 impl Demand {
@@ -48,7 +50,8 @@ impl Demand {
         let examined = baseline
             .outages
             .iter()
-            .find(|it| !it.plan.replicas.and(plan.replicas).is_empty());
+            .filter(|it| !it.plan.replicas.and(plan.replicas).is_empty())
+            .find(|it| it.plan.method == plan.method);
         let fresh = examined.unwrap_or(&unexamined);
 
         let mut demand = Self {
@@ -57,6 +60,7 @@ impl Demand {
             broken: None,
             is_promise_kept: fresh.size() >= plan.tolerates && fresh.broken_promise().is_none(),
             quick_us: QUICK_US.max(QUICK_FACTOR * fresh.slowest_us),
+            is_slow_to_rejoin: fresh.is_slow_to_rejoin(),
         };
         if plan.tolerates > 0 {
             (demand.needed, demand.broken) = (NodeSet::EMPTY, fresh.broken_promise());
@@ -68,6 +72,26 @@ impl Demand {
     }
 }
 
+/// Lists the outages to try, the most telling first.
+fn in_order(
+    system: &dyn Recoverable,
+    plan: &OutagePlan,
+    demand: &Demand,
+    hints: Hints,
+) -> Vec<NodeSet> {
+    let mut outages = neighbours(plan.replicas, demand.size);
+    outages
+        .retain(|it| Some(*it) != demand.broken && !client_nodes(system).without(*it).is_empty());
+    outages.sort_by_key(|it| {
+        [demand.needed, hints.victims, hints.leaders].map(|nodes| it.and(nodes).len())
+    });
+
+    let broken = demand
+        .broken
+        .filter(|it| it.without(plan.replicas).is_empty());
+    broken.into_iter().chain(outages).collect()
+}
+
 /// Requires a system to survive the outages that its fresh copy did, and those that it promises to.
 pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
     let demand = Demand::new(plan, &system.record().baseline);
@@ -75,28 +99,24 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
         return;
     }
 
-    let mut outages = neighbours(plan.replicas, demand.size);
-    outages
-        .retain(|it| Some(*it) != demand.broken && !client_nodes(system).without(*it).is_empty());
-    outages.sort_by_key(|it| {
-        [demand.needed, hints.victims, hints.leaders].map(|nodes| it.and(nodes).len())
-    });
-    outages.splice(
-        ..0,
-        demand
-            .broken
-            .filter(|it| it.without(plan.replicas).is_empty()),
-    );
+    let outages = in_order(system, plan, &demand, hints);
 
     // A needed node is part of this many outages.
     let failures_max = demand.needed.len() * demand.size;
-    let (mut stalls, mut is_patient) = (Vec::new(), demand.broken.is_some());
+    let (mut stalls, mut is_patient) = (
+        Vec::new(),
+        demand.broken.is_some() || demand.is_slow_to_rejoin,
+    );
     let (mut left, limit_us) = (VecDeque::from(outages.clone()), system.limit_us());
     while stalls.len() + left.len() > failures_max
         && let Some(away) = left.pop_front()
     {
+        // The fresh copy has borne the load in every outage, so a run does in its most telling one.
+        let has_load = !demand.is_promise_kept || Some(&away) == outages.first();
+        let load =
+            |system: &mut dyn Recoverable| has_load.then(|| keep_up_load(system, plan, away))?;
         let quick = (!is_patient)
-            .then(|| try_outage(system, plan, away, demand.quick_us.min(limit_us), |_| {}));
+            .then(|| try_outage(system, plan, away, demand.quick_us.min(limit_us), load));
         // The end of a failed outage may move the leader to any node. So all are tried again, without quick tries.
         if matches!(quick, Some(Trial::Failed(_))) && failures_max == 0 {
             (left, is_patient) = (
@@ -109,7 +129,7 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
             .filter(|it| !matches!(it, Trial::Failed(_)))
             .unwrap_or_else(|| {
                 rest(system, limit_us);
-                try_outage(system, plan, away, limit_us, |_| {})
+                try_outage(system, plan, away, limit_us, load)
             });
 
         match trial {
@@ -136,12 +156,12 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
     }
 
     if let Some(absent) = demand.broken.filter(|_| plan.tolerates > 0) {
-        system
-            .record_mut()
-            .omissions
-            .push(Omission::FreshCopyFailed {
+        system.record_mut().omissions.push(
+            Symptom::FreshCopyFailed {
                 absent: absent.to_string(),
-            });
+            }
+            .into(),
+        );
     }
 }
 
@@ -153,12 +173,12 @@ fn note_undecided(system: &mut dyn Recoverable, demand: Demand) {
         "add another workload"
     };
     if system.can_probe() {
-        system
-            .record_mut()
-            .omissions
-            .push(Omission::OutagesUntested {
+        system.record_mut().omissions.push(
+            Limit::OutagesUntested {
                 why: format!("the workload had no update left that must succeed; {remedy}"),
                 is_promised: is_own && !demand.is_promise_kept,
-            });
+            }
+            .into(),
+        );
     }
 }

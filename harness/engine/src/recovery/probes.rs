@@ -2,7 +2,7 @@
 
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
-use super::record::Service;
+use super::record::{Record, Service};
 use super::system::Recoverable;
 use super::workload::{Ended, Reply, Workload};
 use crate::plan::declarations::Effect;
@@ -17,6 +17,9 @@ pub(super) const FLAKY_TRIES: usize = 10;
 
 /// The number of other operations at each node that may cure a refusal, in each round.
 const CURES: usize = 2;
+
+/// A workload with this many more operations does not run out.
+const PLENTY: usize = 2_000;
 
 /// Returns the members that have clients.
 pub fn client_nodes(system: &dyn Recoverable) -> NodeSet {
@@ -58,6 +61,25 @@ pub fn call(
 ) -> Option<Ended> {
     let drawn = draw(system, node, is_suitable)?;
     system.call(vec![drawn]).pop()
+}
+
+/// Returns whether a kind can be probed many times: the workload has plenty of them, and they use nothing up.
+pub(super) fn is_inexhaustible(system: &dyn Recoverable, kind: &str) -> bool {
+    let Record {
+        workload, calls, ..
+    } = system.record();
+    let operation = workload.declarations.of(kind);
+    if operation.may_be_refused() || workload.declarations.has_logs() {
+        return false;
+    }
+
+    let is_endless = || {
+        calls
+            .as_ref()
+            .is_some_and(|it| it.peek(&mut system.context(), PLENTY).len() == PLENTY)
+    };
+    !workload.is_own
+        || (operation.never_updates() || operation.refusable == Some(false)) && is_endless()
 }
 
 /// Makes one update, at a node that accepts it.

@@ -21,6 +21,12 @@ const LATE_ROUNDS: u32 = 3;
 /// Progress extends a wait only within this many times its limit.
 const EXTENSIONS_MAX: u64 = 4;
 
+/// The limit for a part that [repeats](Work::is_repeating) its work. Each second of that is expensive.
+pub const REPEATING_US: u64 = 10_000_000;
+
+/// The time that a thread gets for its work after its timeout.
+const AFTER_TIMEOUT_US: u64 = 10_000_000;
+
 /// The shortest and the longest pause between two rounds.
 const PAUSE_US: (u64, u64) = (100_000, 10_000_000);
 
@@ -114,6 +120,7 @@ impl Watch {
         goes_on: impl Fn(&S) -> bool,
         mut round: impl FnMut(&mut S) -> Vec<Work>,
     ) -> Option<Vec<Stall>> {
+        let (mut may_outlast, usual_us) = (true, system.limit_us());
         while goes_on(system) {
             let (began_us, first) = (system.now_us(), system.record().after_heal.len());
             let pending = round(system);
@@ -125,7 +132,12 @@ impl Watch {
                 self.shorten(system.now_us(), limit_us);
             }
             match self.observe(began_us, system.now_us(), &pending) {
-                Step::End(stalls) => return Some(stalls),
+                Step::End(stalls) => {
+                    let is_overdue = !stalls.is_empty() && self.limit_us >= usual_us;
+                    if !(is_overdue && std::mem::take(&mut may_outlast) && self.outlast(system)) {
+                        return Some(stalls);
+                    }
+                }
                 Step::Wait { left_us: 1.., .. } if system.should_give_up() => break,
                 Step::Wait { pause_us, .. } => {
                     let has_unknown = system.record().after_heal[first..]
@@ -136,6 +148,20 @@ impl Watch {
             }
         }
         None
+    }
+
+    /// Raises the limit if a thread has slept through most of the wait, and wakes up in time. Returns whether it has.
+    fn outlast<S: Recoverable + ?Sized>(&mut self, system: &mut S) -> bool {
+        let now_us = system.now_us();
+        let ends = system.timeouts_us(self.limit_us / 2).into_iter();
+        let ends = ends.map(|it| now_us.saturating_add(it).saturating_add(AFTER_TIMEOUT_US));
+        let Some(end_us) = ends.filter(|it| *it <= self.cutoff_us).max() else {
+            return false;
+        };
+
+        self.limit_us = (end_us - self.began_us).next_multiple_of(AFTER_TIMEOUT_US);
+        self.parts.values_mut().for_each(|it| it.late_rounds = 0);
+        true
     }
 
     /// Lowers the limit if no part has made progress within a shorter one.

@@ -49,6 +49,10 @@ pub(super) struct Successes {
 pub(super) struct Attempts {
     pub(super) best: Reply,
     pub(super) last: Reply,
+    /// True if the last may have had a reply, although its error sounds like silence.
+    pub(super) only_seems_silent: bool,
+    /// The number of successes since the last failure.
+    pub(super) streak: u32,
     /// True if any had a known outcome.
     pub(super) is_definite: bool,
     /// The last error, and when the node began to give it.
@@ -65,9 +69,13 @@ impl Attempts {
         self.last = ended.reply();
         self.best = self.best.max(self.last);
         self.is_definite |= ended.kind != Kind::Info;
+        self.only_seems_silent = ended.only_seems_silent();
         if ended.kind == Kind::Ok {
+            self.streak += 1;
             return;
         }
+
+        self.streak = 0;
 
         if self.failed_calls.is_empty() || self.error != ended.value {
             (self.error, self.error_since_us) = (ended.value.clone(), ended.at_us);
@@ -194,6 +202,7 @@ impl Record {
             answering: samples.usual_count(Reply::Indefinite, EARLY_ROUNDS),
             untried: baseline.nodes - samples.0.len(),
             is_flaky: samples.is_flaky(),
+            successes: samples.presumed_successes(),
             ..KindCounts::default()
         });
     }

@@ -12,7 +12,7 @@ use super::probes;
 use super::progress::require;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::Symptom;
 use crate::util::text::shown;
 
 /// The number of rounds in which a log must grow to show that its events are neither buffered nor batched.
@@ -90,6 +90,7 @@ fn add_silent(positions: &mut Vec<ReplicaPosition>, replicas: NodeSet) {
             node,
             entry: (0, 0),
             time: 0,
+            repeats: 0,
             ..peer.clone()
         }));
     }
@@ -153,7 +154,7 @@ impl Replicas {
                 is_growing && followers_report && !self.upgraded.contains(replica.node),
             )
         } else {
-            Blame::Gap(Omission::ReplicaBehind {
+            Blame::gap(Symptom::ReplicaBehind {
                 node: replica.node.to_string(),
             })
         };
@@ -173,6 +174,7 @@ impl Replicas {
         let part = Part::Replica(replica.group.as_deref().map(shown));
         Work {
             done: replica.entry,
+            repeats: replica.repeats,
             detail: Some(format!(
                 "it has {verb} entry {}, and others {}",
                 name(replica.entry),

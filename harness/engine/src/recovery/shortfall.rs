@@ -14,7 +14,7 @@ use super::work::{
     Acceptors, Blame, Part, Question, Work, error_pattern, text_of, with_rarest_error,
 };
 use super::workload::Reply;
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::Symptom;
 use crate::plan::declarations::Effect;
 use crate::util::text::shown;
 
@@ -154,7 +154,9 @@ impl Shortfall<'_> {
 
         if pending.iter().all(|it| it.blame != Blame::Certain) && self.has_worked() {
             let silent = split(silent, must_all_answer).into_iter();
-            for work in silent.filter_map(|it| self.work_at(it, must_all_answer)) {
+            let is_owed =
+                |nodes| must_all_answer && !self.attempts(nodes).any(|it| it.only_seems_silent);
+            for work in silent.filter_map(|it| self.work_at(it, is_owed(it))) {
                 pending.retain(|it| it.nodes != work.nodes);
                 pending.push(work);
             }
@@ -191,7 +193,7 @@ impl Shortfall<'_> {
 
     fn blame(&self, nodes: NodeSet, is_owed: bool, telling: &Attempts) -> Blame {
         let (workload, kind) = (&self.record.workload, &self.service.kind);
-        let gap = Blame::Gap(Omission::OperationNotRecovered {
+        let gap = Blame::gap(Symptom::OperationNotRecovered {
             operation: shown(kind),
             node: None,
             error: text_of(&telling.error),
@@ -208,10 +210,12 @@ impl Shortfall<'_> {
         let is_refused = attempts
             .clone()
             .next()
-            .is_some_and(|it| it.last == Reply::Refused);
-        if attempts
-            .all(|it| it.last == Reply::Silent && (!workload.is_own || it.best == Reply::Silent))
-        {
+            .is_some_and(|it| it.last == Reply::Refused || it.only_seems_silent);
+        if attempts.all(|it| {
+            it.last == Reply::Silent
+                && !it.only_seems_silent
+                && (!workload.is_own || it.best == Reply::Silent)
+        }) {
             return Blame::certain_if(is_owed);
         }
 

@@ -106,6 +106,9 @@ pub(super) struct Survival {
     pub(super) plan: OutagePlan,
     pub(super) survived: Vec<NodeSet>,
     pub(super) failed: Vec<NodeSet>,
+    /// The outages that failed soon after the restart of other nodes, and so were tried again on a new copy.
+    #[serde(default)]
+    pub(super) failed_after_restart: Vec<NodeSet>,
     /// True if some key was unavailable during an outage that it survived.
     pub(super) loses_keys: bool,
     /// The longest time until an update succeeded, and the time after which an outage counted as failed.
@@ -119,6 +122,7 @@ impl Survival {
             plan,
             survived: Vec::new(),
             failed: Vec::new(),
+            failed_after_restart: Vec::new(),
             loses_keys: false,
             slowest_us: 0,
             waited_us: 0,
@@ -132,6 +136,13 @@ impl Survival {
             .filter(|it| it.len() == 1)
             .flat_map(|it| it.iter())
             .collect()
+    }
+
+    /// Returns whether a node that was restarted may still recover while it seems to be back.
+    pub(super) fn is_slow_to_rejoin(&self) -> bool {
+        self.failed_after_restart
+            .iter()
+            .any(|it| self.survived.contains(it))
     }
 
     /// Returns a failed outage that the subject promises to survive.

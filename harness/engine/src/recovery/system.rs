@@ -3,6 +3,7 @@
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_histories::{NodeId, NodeSet};
 
+use super::progress::REPEATING_US;
 use super::record::Record;
 use super::work::{Lock, Stall, Work};
 use super::workload::Ended;
@@ -62,8 +63,21 @@ pub trait Recoverable {
     }
 
     /// Returns a shorter limit if this work waits for nodes in a busy loop.
-    fn livelock_limit_us(&self, _pending: &[Work]) -> Option<u64> {
-        None
+    fn livelock_limit_us(&self, pending: &[Work]) -> Option<u64> {
+        pending
+            .iter()
+            .all(Work::is_repeating)
+            .then_some(REPEATING_US)
+    }
+
+    /// Lists the times until the timeouts of the threads that have waited for at least this long.
+    fn timeouts_us(&mut self, _waited_us: u64) -> Vec<u64> {
+        Vec::new()
+    }
+
+    /// Kills all nodes and starts them again, with their files. Returns false if that is not possible.
+    fn restart_all(&mut self) -> bool {
+        false
     }
 
     fn report(&mut self, stalls: Vec<Stall>) {

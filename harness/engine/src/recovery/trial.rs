@@ -20,6 +20,13 @@ const RESTART_US: u64 = 3_000_000;
 /// The number of updates during a rest. A follower may notice only by a new entry that it is behind.
 const REST_UPDATES: u64 = 3;
 
+/// The number of updates in a long outage, which fill a queue for the absent nodes; and the same if they may run out.
+const LOAD_UPDATES: u64 = 128;
+const SCARCE_UPDATES: u64 = 2;
+
+/// The length of such an outage after the first update, unless the time is real.
+const LOAD_US: u64 = 5_000_000;
+
 /// The result of one outage.
 pub(super) enum Trial {
     Survived {
@@ -91,13 +98,13 @@ fn reliable_updates(record: &Record, has_each_key: bool) -> Vec<Service> {
 }
 
 /// Takes nodes away until the others have completed each reliable update, but at most for `limit_us`. If they have,
-/// `meanwhile` runs before the nodes return.
+/// the outage lasts for `meanwhile`, which may fail it after all.
 pub(super) fn try_outage(
     system: &mut dyn Recoverable,
     plan: &OutagePlan,
     away: NodeSet,
     limit_us: u64,
-    meanwhile: impl FnOnce(&mut dyn Recoverable),
+    meanwhile: impl FnOnce(&mut dyn Recoverable) -> Option<Box<Stall>>,
 ) -> Trial {
     let updates = reliable_updates(system.record(), plan.tolerates > 0);
     if updates.is_empty() || !system.can_probe() {
@@ -106,9 +113,11 @@ pub(super) fn try_outage(
 
     let [fault, end] = plan.faults(away);
     system.inject(&fault);
-    let trial = await_updates(system, plan, updates.clone(), away, limit_us);
-    if matches!(trial, Trial::Survived { .. }) {
-        meanwhile(system);
+    let mut trial = await_updates(system, plan, updates.clone(), away, limit_us);
+    if matches!(trial, Trial::Survived { .. })
+        && let Some(stall) = meanwhile(system)
+    {
+        trial = Trial::Failed(stall);
     }
     system.inject(&end);
 
@@ -197,6 +206,41 @@ fn await_updates(
         },
         _ => Trial::Undecided,
     }
+}
+
+/// Keeps up the load during an outage. Returns the stall if the other nodes stop serving.
+pub(super) fn keep_up_load(
+    system: &mut dyn Recoverable,
+    plan: &OutagePlan,
+    away: NodeSet,
+) -> Option<Box<Stall>> {
+    let updates = reliable_updates(system.record(), plan.tolerates > 0);
+    let is_plenty = updates
+        .iter()
+        .all(|it| probes::is_inexhaustible(system, &it.kind));
+    let count = if is_plenty {
+        LOAD_UPDATES
+    } else {
+        SCARCE_UPDATES
+    };
+    let length_us = if system.record().baseline.is_fresh {
+        LOAD_US
+    } else {
+        0
+    };
+
+    for (index, update) in (1..=count).zip(updates.iter().cycle()) {
+        if index % (count / 2) == 0 {
+            system.pause(length_us / 2);
+        }
+        let limit_us = system.limit_us();
+        match await_updates(system, plan, vec![update.clone()], away, limit_us) {
+            Trial::Survived { .. } => {}
+            Trial::Failed(stall) => return Some(stall),
+            Trial::Refused(_) | Trial::Undecided => break,
+        }
+    }
+    None
 }
 
 /// Returns whether the other nodes soon accept an update of each key. Without replicas, a shard is lost with its node.

@@ -9,6 +9,9 @@ use crate::plan::generator::Call;
 use crate::plan::script::ScriptedOperation;
 use crate::util::text::shown;
 
+/// A part is in a loop if it does the same work this often without advancing.
+const REPEATS_MAX: u64 = 200;
+
 /// A part that must work again after the faults. Its strings are fit for a report.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Part {
@@ -87,7 +90,7 @@ pub enum Blame {
     Certain,
     /// The part worked before, but the cause may be harmless. The run is unknown, and no waiver changes that.
     Possible,
-    /// The part is not known to have stopped, so this is a gap of the test.
+    /// The part is not known to have stopped, so this is a symptom or a limit of the test.
     Gap(Omission),
     /// Another check judges it.
     Deferred,
@@ -144,7 +147,7 @@ impl Question {
 }
 
 /// Returns the words of an error that have no digit, so that `order 7 is paid` and `order 9 is paid` are equal.
-pub(super) fn error_pattern(error: &Value) -> String {
+pub fn error_pattern(error: &Value) -> String {
     let text = text_of(error);
     let words = text.split(|it: char| !it.is_alphanumeric() && it != '-');
     Vec::from_iter(words.filter(|it| !it.is_empty() && !it.contains(char::is_numeric))).join(" ")
@@ -170,6 +173,10 @@ pub(super) fn stored(at_us: u64, thread: usize, call: &Call) -> ScriptedOperatio
 }
 
 impl Blame {
+    pub fn gap(omission: impl Into<Omission>) -> Self {
+        Self::Gap(omission.into())
+    }
+
     pub(super) fn unless_worn(self, question: Question) -> Self {
         Self::UnlessWorn {
             question,
@@ -195,6 +202,9 @@ pub struct Work {
     pub blame: Blame,
     /// A measure that grows whenever the part makes progress, such as a term and an index.
     pub done: (u64, u64),
+    /// How often it has done the same work again since then.
+    #[serde(default)]
+    pub repeats: u64,
     /// Its last error, or its state.
     pub detail: Option<String>,
     /// The last time at which it is known to have worked.
@@ -202,12 +212,18 @@ pub struct Work {
 }
 
 impl Work {
+    /// Returns whether it keeps doing the same work, and so is not waiting for a timer.
+    pub fn is_repeating(&self) -> bool {
+        self.repeats >= REPEATS_MAX
+    }
+
     pub fn new(part: Part, nodes: NodeSet, blame: Blame) -> Self {
         Self {
             part,
             nodes,
             blame,
             done: (0, 0),
+            repeats: 0,
             detail: None,
             worked_us: None,
         }

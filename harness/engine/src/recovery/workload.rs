@@ -7,7 +7,7 @@ use crate::plan::declarations::{Declarations, Effect, is_read_step};
 use crate::plan::generator::Call;
 use crate::run::coverage::WRITING_TRANSACTION;
 
-/// Parts of the messages with which clients report that they did not reach a node.
+/// Words that suggest that a client did not reach a node, if it does not say so itself. They prove nothing.
 const NETWORK_ERRORS: [&str; 6] = [
     "connection",
     "not connect",
@@ -28,6 +28,8 @@ pub struct Ended {
     pub value: Value,
     /// True if its client never replied.
     pub is_timeout: bool,
+    /// Whether the node replied, if the client says that.
+    pub has_reply: Option<bool>,
     pub at_us: u64,
     /// The number of faults so far, including their ends.
     pub faults: usize,
@@ -46,20 +48,26 @@ pub enum Reply {
 
 impl Ended {
     pub fn reply(&self) -> Reply {
-        let is_unreachable = || {
-            let error = self
-                .value
-                .as_name()
-                .unwrap_or_default()
-                .to_ascii_lowercase();
-            NETWORK_ERRORS.iter().any(|it| error.contains(it))
-        };
         match self.kind {
             Kind::Ok => Reply::Done,
-            _ if self.is_timeout || is_unreachable() => Reply::Silent,
+            _ if self.is_timeout || self.has_reply == Some(false) || self.only_seems_silent() => {
+                Reply::Silent
+            }
             Kind::Fail => Reply::Refused,
             _ => Reply::Indefinite,
         }
+    }
+
+    /// Returns whether only the words of its error suggest that there was no reply.
+    pub(super) fn only_seems_silent(&self) -> bool {
+        let error = || {
+            self.value
+                .as_name()
+                .unwrap_or_default()
+                .to_ascii_lowercase()
+        };
+        let is_open = self.kind != Kind::Ok && !self.is_timeout && self.has_reply.is_none();
+        is_open && NETWORK_ERRORS.iter().any(|it| error().contains(it))
     }
 }
 

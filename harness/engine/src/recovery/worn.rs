@@ -3,6 +3,8 @@
 //! For example, a shop has 50 tickets, and refuses every order after its restart. If the run had sold all 50, the worn copy
 //! sells them too, and then refuses. That excuses the run. If it had sold 20, the worn copy takes the next order.
 //!
+//! A leak looks the same, but a restart cures it. So the worn copy must also refuse after a restart.
+//!
 //! An update with an unknown outcome is held back until a later one fails without it, or until it could excuse the run.
 
 use serde::{Deserialize, Serialize};
@@ -15,7 +17,7 @@ use super::record::{Record, Service};
 use super::system::Recoverable;
 use super::work::{Acceptors, Blame, Part, Question, Stall, Topic, Work, error_pattern, stored};
 use super::workload::{Ended, Reply};
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::{Limit, Symptom};
 use crate::plan::generator::Call;
 use crate::plan::script::ScriptedOperation;
 use crate::util::text::shown;
@@ -36,6 +38,8 @@ pub struct Wear {
 pub enum Answer {
     Works,
     StopsToo,
+    /// It stops too, and that survives a restart.
+    IsUsedUp,
     Undecided,
 }
 
@@ -120,7 +124,28 @@ impl Wear {
                 answers[index] = answer;
             }
         }
+
+        self.ask_after_restart(system, &mut answers);
         answers
+    }
+
+    fn ask_after_restart(&self, system: &mut dyn Recoverable, answers: &mut [Answer]) {
+        let mut has_restarted = None;
+        for (question, answer) in self.questions.iter().zip(answers) {
+            if let (
+                Topic::Calls {
+                    calls,
+                    error,
+                    acceptors,
+                },
+                Answer::StopsToo,
+            ) = (&question.topic, *answer)
+                && *has_restarted.get_or_insert_with(|| system.restart_all())
+                && ask(system, calls, error, *acceptors) == Answer::StopsToo
+            {
+                *answer = Answer::IsUsedUp;
+            }
+        }
     }
 }
 
@@ -244,14 +269,20 @@ pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: b
         };
 
         work.blame = match (answers.next().unwrap_or(default), question.topic) {
-            (Answer::StopsToo, Topic::Lock(lock)) => Blame::Gap(Omission::LockNotRetaken {
+            (Answer::StopsToo, Topic::Lock(lock)) => Blame::gap(Symptom::LockNotRetaken {
                 property: lock.property,
             }),
-            (Answer::StopsToo, Topic::Calls { calls, .. }) => {
-                Blame::Gap(Omission::OperationRefused {
-                    operation: shown(&calls[0].function),
-                    error: work.detail.clone().unwrap_or_default(),
-                })
+            (answer @ (Answer::StopsToo | Answer::IsUsedUp), Topic::Calls { calls, .. }) => {
+                let (operation, error) = (
+                    shown(&calls[0].function),
+                    work.detail.clone().unwrap_or_default(),
+                );
+                // Only an operation that is declared `refusable` is not blamed otherwise.
+                if answer == Answer::IsUsedUp || matches!(*otherwise, Blame::Gap(_)) {
+                    Blame::gap(Limit::OperationUsedUp { operation, error })
+                } else {
+                    Blame::gap(Symptom::OperationRefused { operation, error })
+                }
             }
             (Answer::Undecided, _) if *otherwise == Blame::Certain => Blame::Possible,
             _ => *otherwise,

@@ -26,7 +26,7 @@ pub use self::disabled::DisabledFaults;
 pub use self::scripted::{Attempt, Scripted};
 pub use self::setup::Setup;
 use crate::judge::Outcomes;
-use crate::judge::evidence::{Evidence, Omission};
+use crate::judge::evidence::{Evidence, Limit};
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::affinity::Affinity;
@@ -177,7 +177,9 @@ pub struct Description {
     /// The faults that `all`, `swarm` or another default leaves out.
     pub disabled_faults: Option<DisabledFaults>,
     /// What all runs leave out.
-    pub omissions: Vec<Omission>,
+    pub omissions: Vec<Limit>,
+    /// True if it has a file that can declare symptoms.
+    pub has_subject_file: bool,
     /// Which seeds run this subject, if a sweep has several.
     pub sampling: Sampling,
     /// The flags that select this subject, if only some seeds run it: `("nodes", "3")`. A switch has an empty value.
@@ -224,6 +226,7 @@ impl Description {
             skipped_faults: None,
             disabled_faults: None,
             omissions: Vec::new(),
+            has_subject_file: false,
             sampling: Sampling::Always,
             flags: Vec::new(),
             bugs: Vec::new(),

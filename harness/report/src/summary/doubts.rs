@@ -62,17 +62,14 @@ fn with_runs(text: &str, runs: &SortedSet<Run>) -> String {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::conclude::Findings;
-    use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
+    use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
 
-    use super::*;
     use crate::Report;
 
     #[test]
     fn a_report_shows_only_what_limits_its_verdict() {
-        let labels = |omission| {
-            let decision = Findings::of_checks(1)
-                .doubting([Doubt::Omitted(omission)])
-                .decide(&[]);
+        let labels = |limit: Limit| {
+            let decision = Findings::of_checks(1).doubting([limit.into()]).decide(&[]);
             let mut evidence = Evidence::default();
             evidence.effects.insert(Effect::DisksWiped, 1);
             let mut report = Report::of_decision("", &decision, "");
@@ -81,8 +78,8 @@ mod tests {
         };
 
         let program = "node".to_owned();
-        assert!(labels(Omission::RdrandVisible { program }).is_empty());
-        assert_eq!(labels(Omission::WrittenBack), ["untested"]);
-        assert_eq!(labels(Omission::SharedMapping), ["effects"]);
+        assert!(labels(Limit::RdrandVisible { program }).is_empty());
+        assert_eq!(labels(Limit::WrittenBack), ["untested"]);
+        assert_eq!(labels(Limit::SharedMapping), ["effects"]);
     }
 }

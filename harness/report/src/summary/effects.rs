@@ -12,7 +12,7 @@ impl Report<'_> {
     pub fn add_effects(&mut self, decision: &Decision, evidence: &Evidence, had_partitions: bool) {
         let effects = effects(evidence, had_partitions);
         if decision
-            .doubts
+            .doubts()
             .iter()
             .any(|it| it.topic() == Some(Topic::Faults))
         {

@@ -9,7 +9,7 @@
 use std::cmp::Reverse;
 
 use tribunal_engine::conclude::{Conclusion, Doubt};
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::DisabledFaults;
@@ -66,8 +66,7 @@ pub(super) fn injected(totals: &Totals) -> Option<Fact> {
     faults.sort_by_key(|(_, count)| Reverse(*count));
     if faults.is_empty() {
         // The faults of a run that ended early are not counted.
-        let omissions = &totals.evidence.omissions;
-        let has_early_end = omissions.contains(&Omission::KnownFailureEndedRun);
+        let has_early_end = totals.evidence.has_limit(&Limit::KnownFailureEndedRun);
         return (!has_early_end).then(|| Fact::new("faults", "none"));
     }
 

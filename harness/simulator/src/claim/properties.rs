@@ -1,7 +1,7 @@
 //! Lists the properties that a search has checked, and those that it has not.
 //!
-//! For example, a second leader is compared with what the first has committed, so leader completeness *applies*. But a
-//! vote that compares only the lengths of logs goes wrong in a third term. Without one, the property is unchecked.
+//! Each property counts only the steps at which it could have failed. For example, agreement has none until two
+//! different values have been accepted.
 
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, violated_by};
@@ -11,17 +11,6 @@ use super::search::{SearchSummary, Subject};
 
 /// The properties that only two rivals for one term can violate.
 const NEED_RIVALS: [&str; 5] = ["RI1", "RI2", "PX2", "PX8", "ZI1"];
-
-/// The properties whose usual violations need several terms with a leader, and how many.
-const TERMS_NEEDED: [(&str, u32); 7] = [
-    ("RI5", 3), // a vote for a stale log
-    ("RI8", 3), // Figure 8
-    ("PX1", 2),
-    ("PX3", 2),
-    ("PX5", 3), // a choice between two accepted values
-    ("ZI6", 2),
-    ("ZI7", 3), // a choice between the histories of two epochs
-];
 
 impl SearchSummary<'_> {
     /// Returns the properties that could have failed, and the others.
@@ -85,33 +74,17 @@ impl SearchSummary<'_> {
             return Some("not all of their events were printed".to_owned());
         }
 
-        let needs_rival =
-            NEED_RIVALS.contains(&info.id) || TERMS_NEEDED.iter().any(|it| it.0 == info.id);
         let leaders = self.explored.reached.leaders;
-        if needs_rival && leaders < 2 && self.budget.actors == Some(1) {
+        if NEED_RIVALS.contains(&info.id) && leaders < 2 && self.budget.actors == Some(1) {
             return Some(format!(
                 "need two candidates; try {}",
                 self.flag("actors", 2)
             ));
         }
 
-        let needed = TERMS_NEEDED.iter().find(|(id, _)| *id == info.id);
-        match needed.filter(|(_, terms)| self.explored.reached.terms_with_leader < *terms) {
-            Some((_, terms)) => {
-                let bounds = match self.subject {
-                    Subject::Protocol(_) => "the recommended searches reach that".to_owned(),
-                    _ => format!(
-                        "try {} {}",
-                        self.grain_flag("turns"),
-                        self.flag("timeouts", 4)
-                    ),
-                };
-                Some(format!(
-                    "need {terms} {} with a leader; {bounds}",
-                    self.words().terms
-                ))
-            }
-            None => (count == 0).then(|| "applied to no step".to_owned()),
-        }
+        (count == 0).then(|| {
+            "no step could have violated them; allow more timeouts, nodes that act, or writes"
+                .to_owned()
+        })
     }
 }

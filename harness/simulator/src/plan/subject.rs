@@ -1,6 +1,6 @@
 //! A plan as a subject of the engine.
 
-use tribunal_checkers::properties::properties_for;
+use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::Obligation;
@@ -13,6 +13,24 @@ use crate::conditions::PANIC;
 use crate::export::Export;
 use crate::run;
 use crate::runner::runner;
+
+impl Plan {
+    /// Returns the properties that runs can exercise. `--require-coverage` demands none of a feature that is off.
+    fn testable(&self, all: &'static [&'static PropertyInfo]) -> &'static [&'static PropertyInfo] {
+        let all = match all {
+            [first, others @ ..] if first.id == PANIC => others,
+            all => all,
+        };
+        let has_leases = self
+            .set
+            .iter()
+            .any(|it| it.0 == "lease_reads" && it.1 != "false");
+        if has_leases || !self.requires_coverage {
+            return all;
+        }
+        Vec::from_iter(all.iter().copied().filter(|it| it.name != "lease")).leak()
+    }
+}
 
 impl Subject for Plan {
     fn describe(&self) -> Description {
@@ -37,10 +55,7 @@ impl Subject for Plan {
                     name: bug.name,
                 })
                 .collect(),
-            properties: match properties.unwrap_or_default() {
-                [first, others @ ..] if first.id == PANIC => others,
-                all => all,
-            },
+            properties: self.testable(properties.unwrap_or_default()),
             checks_liveness: true,
             claim: self.conditions.replaces_history.then_some(
                 "the nodes agree eventually; linearizability is not judged without a workload",

@@ -78,7 +78,7 @@ fn try_to_write(
     if let Some(trace) = trace {
         let path = folder.join("trace.jsonl");
         marks::TRACE.check(&path)?;
-        file::write_with(&path, |mut out| trace.write(&mut out))?;
+        file::write_with(&path, |out| trace.write(out))?;
         links.push(Fact::new("replay", format!(".replay({path:?})")));
     }
     Ok(links)

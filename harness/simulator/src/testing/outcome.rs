@@ -98,7 +98,7 @@ impl Failure {
 
     /// Returns an unknown verdict. It says how the test can accept its doubts, if that is possible for all of them.
     pub(super) fn of_doubts(decision: &Decision, mut report: Report<'_>) -> Self {
-        let topics: Option<SortedSet<_>> = decision.doubts.iter().map(Doubt::topic).collect();
+        let topics: Option<SortedSet<_>> = decision.doubts().iter().map(Doubt::topic).collect();
         if let Some(topics) = topics.filter(|topics| !topics.is_empty()) {
             let topics: Vec<_> = topics
                 .iter()

@@ -18,7 +18,9 @@ fn judge(plan: &Plan, seed: u64) -> Monitor {
     };
     let (_, export) = plan.export(seed, &|| false).unwrap();
 
-    let mut monitor = Monitor::default().with_events(EventChecker::of_cluster(plan.nodes));
+    let checker =
+        EventChecker::of_cluster(plan.nodes).requiring(&["commit-monotonic", "next-above-match"]);
+    let mut monitor = Monitor::default().with_events(checker);
     for (origin, event) in &export.events {
         monitor.settle_events(origin.time - 1);
         monitor.observe_event(*origin, event);

@@ -147,15 +147,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     } else {
         &[]
     };
-    let recording = match Recording::find(args.trace.as_deref(), &args.report.out)? {
-        Recording::World(folder) if args.original => Recording::World(before_shrinking(&folder)),
-        _ if args.original => {
-            let why = "--original needs an audit in virtual time; the steps of other failures before shrinking are in \
-                       their trace.full.jsonl";
-            return Err(Failure::usage(why).into());
-        }
-        recording => recording,
-    };
+    let recording = chosen_recording(args)?;
     if matches!(&recording, Recording::World(it) if supplies_unnoticed_secret(args, &it.join(WORLD_FILE)))
     {
         return run_again(resolved);
@@ -210,6 +202,19 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 }
 
+fn chosen_recording(args: &Args) -> anyhow::Result<Recording> {
+    let recording = match Recording::find(args.trace.as_deref(), &args.report.out)? {
+        Recording::World(folder) if args.original => Recording::World(before_shrinking(&folder)),
+        _ if args.original => {
+            let why = "--original needs an audit in virtual time; the steps of other failures before shrinking are in \
+                       their trace.full.jsonl";
+            return Err(Failure::usage(why).into());
+        }
+        recording => recording,
+    };
+    Ok(recording)
+}
+
 /// Returns whether `--set` has a value that a stored command treats as a secret, although its name is ordinary.
 fn supplies_unnoticed_secret(args: &Args, stored: &Path) -> bool {
     let mut parameters = args
@@ -240,7 +245,7 @@ fn run_again(resolved: &Resolved) -> anyhow::Result<Exit> {
 /// Returns the report on a verdict that is not invalid.
 fn of_verdict<'a>(name: String, verdict: &Verdict, decision: &Decision) -> Report<'a> {
     let mut report = Report::of_decision(name, decision, sentences::headline(verdict));
-    if verdict.answer() == Answer::Unknown && decision.doubts.is_empty() {
+    if verdict.answer() == Answer::Unknown && decision.doubts().is_empty() {
         report.notes.extend_from_slice(sentences::reasons(verdict));
     }
     report.offer_to_accept(decision);

@@ -349,6 +349,14 @@ fn report_of<'f>(
 ) -> Report<'f> {
     let mut report = Report::of_sweep(name, what, &results.conclusion, failures);
     report.offer_to_accept(&results.conclusion.decision);
+    if results
+        .conclusion
+        .subjects
+        .iter()
+        .any(|it| it.has_subject_file)
+    {
+        report.offer_to_declare(&results.conclusion.decision);
+    }
     report.table = assertions::table(&results.conclusion.totals.evidence.assertions);
     if let Some(searched) = &results.searched {
         report.add_search(searched, &results.conclusion);

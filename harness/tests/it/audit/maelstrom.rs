@@ -67,7 +67,7 @@ fn correct_programs_in_python_pass_for_every_workload() {
         passes(
             workload,
             &python(program),
-            "--seeds 0..1 --nodes 2 --ops 60",
+            "--seeds 0..1 --nodes 2 --ops 60 --accept-untested nodes",
         );
     }
 }

@@ -206,8 +206,8 @@ fn what_is_converted_means_what_it_meant() {
     );
 
     for (from, to, code) in [
-        ("h.edn", "there.jsonl", 0),
-        ("there.jsonl", "back.edn", 0),
+        ("h.edn", "there.jsonl", 1),
+        ("there.jsonl", "back.edn", 1),
         ("n.jsonl", "n.edn", 1),
         ("o.csv", "o.jsonl", 0),
     ] {

@@ -33,19 +33,21 @@ const NIL_READ_OF_KNOSSOS: &str = "{:process 0, :type :invoke, :f :write, :value
 ";
 
 #[test]
-fn a_read_of_nil_means_what_its_format_means() {
+fn a_read_of_nil_means_the_same_in_each_format() {
     let absent = "1 nil read: the object was absent (--nil-read absent)";
     let anything = "1 nil read: any value may have been read (--nil-read unconstrained)";
     let native = |flags| check("h.jsonl", NIL_READ, flags);
     let knossos = |flags| check("h.edn", NIL_READ_OF_KNOSSOS, flags);
     judged(native("register"), 1, absent);
     judged(native("register --nil-read unconstrained"), 0, anything);
-    judged(knossos("register"), 0, anything);
-    judged(knossos("cas-register"), 0, anything);
-    judged(knossos("register --nil-read absent"), 1, absent);
-    // Knossos has no key-value store. Tools that have one assume that the key was absent.
+    judged(knossos("register"), 1, absent);
+    judged(
+        knossos("cas-register --nil-read unconstrained"),
+        0,
+        anything,
+    );
     judged(knossos("kv"), 1, absent);
-    knossos("register --follow --follow-idle 300ms").with(0);
+    knossos("register --follow --follow-idle 300ms").with(1);
     native("register --follow --follow-idle 300ms").with(1);
 }
 
@@ -153,4 +155,34 @@ fn objects_are_told_apart_as_one_says() {
          1 check two-keys.jsonl --model register --initial 0 --partition-by none
          64 check tables.jsonl --model register --partition-by shelf => line 1: `write` of 1 has no field `shelf`",
     );
+}
+
+#[test]
+fn a_term_may_be_a_pair_in_all_events() {
+    let leader = |node, term| {
+        format!(
+            "{{\"tribunal\":\"raft/1\",\"node\":\"{node}\",\"event\":\"role\",\"role\":\"leader\",\"term\":{term}}}\n"
+        )
+    };
+    for (second, code) in [("[1,2]", 0), ("[1,1]", 1), ("2", 64)] {
+        check(
+            "n.jsonl",
+            &(leader("n1", "[1,1]") + &leader("n2", second)),
+            "raft",
+        )
+        .with(code);
+    }
+}
+
+#[test]
+fn another_tools_causal_level_includes_sessions() {
+    let history = "w(1,1,0,0)\nw(2,1,0,1)\nr(2,1,1,2)\nr(1,0,1,3)\n";
+    for (level, code) in [("causal", 0), ("tcc", 1), ("cc", 1)] {
+        check(
+            "h.txt",
+            history,
+            &format!("txn-rw-register --level {level}"),
+        )
+        .with(code);
+    }
 }

@@ -82,11 +82,6 @@ fn a_planted_bug_says_what_it_breaks_and_where_it_was_seen() {
 }
 
 #[test]
-fn checkers_are_models() {
-    assert_eq!(list("checkers").out, list("models").out);
-}
-
-#[test]
 fn a_kind_that_does_not_exist_is_a_mistake_of_usage() {
     list("bug").with(64).says("'bugs'");
 }

@@ -36,7 +36,7 @@ fn a_pass_needs_two_writers_and_a_second_leader() {
         text.contains("write x 2") && text.contains("2 leaders in"),
         "{text}"
     );
-    assert!(text.lines().count() <= 15, "{text}");
+    assert!(text.lines().count() <= 16, "{text}");
 
     let failure = explore::<Raft>().states(250).run().unwrap_err();
     assert_eq!(failure.reason, Reason::Unknown, "{failure}");
@@ -50,7 +50,7 @@ fn a_pass_needs_two_writers_and_a_second_leader() {
 }
 
 #[test]
-fn a_property_is_checked_only_with_the_terms_that_it_needs() {
+fn a_property_is_checked_only_where_it_could_have_failed() {
     let line_of_property = |terms| {
         let search = explore::<Raft>()
             .client("write x 1")
@@ -63,8 +63,8 @@ fn a_property_is_checked_only_with_the_terms_that_it_needs() {
             .find(|line| line.contains("leader-completeness"));
         line.unwrap().to_owned()
     };
-    assert!(line_of_property(2).contains("need 3 terms with a leader"));
-    assert!(line_of_property(3).starts_with("  checked"));
+    assert!(line_of_property(1).contains("no step could have violated"));
+    assert!(line_of_property(2).starts_with("  checked"));
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn a_bound_is_claimed_only_as_far_as_it_was_used() {
 
 #[test]
 fn terminal_page_and_campaign_name_properties_and_bounds() {
-    let search = "explore paxos --nodes 2 --ballots 2 --timeouts 0 --asks own --client '' --client 'propose 1'";
+    let search = "explore paxos --nodes 2 --ballots 2 --timeouts 0 --asks own --client '' --client 'propose 1; propose 2'";
     let place = Place::new();
     let terminal = place
         .run(&format!("{search} -v"))
@@ -166,7 +166,7 @@ fn turns_reach_three_leaders_and_a_pass_says_so_on_one_screen() {
     let place = Place::new();
     place.run_all(&format!(
         "1 {search} 4 --set pre_vote=false --bugs RF2 --properties leader-completeness => --grain turns
-         0 {search} 2 => leader-completeness, current-term-commit: need 3 terms with a leader"
+         0 {search} 2 => unchecked  current-term-commit,"
     ));
 
     let passed = place.run(&format!("{search} 3")).with(0).says("3 leaders");

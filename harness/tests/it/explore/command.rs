@@ -240,17 +240,21 @@ fn writes_that_were_not_reordered_are_reported() {
 fn a_history_without_a_verdict_is_no_evidence() {
     let search = "explore gossip --nodes 2 --timeouts 1 --client 'write x 1'";
     Place::new().run_all(&format!(
-        "0 {search} => had no verdict
-         2 {search} --properties none => had no verdict"
+        "0 {search} => no result could contradict an update
+         2 {search} --properties none => no result could contradict an update"
     ));
 }
 
 #[test]
 fn junit_names_linearizability_only_if_it_was_checked() {
-    for (protocol, is_checked) in [("raft --nodes 1", true), ("gossip --nodes 2", false)] {
+    for (protocol, client, is_checked) in [
+        ("raft --nodes 1", "write x 1; read x", true),
+        ("raft --nodes 1", "write x 1", false),
+        ("gossip --nodes 2", "write x 1", false),
+    ] {
         let place = Place::new();
         place.run_all(&format!(
-            "0 explore {protocol} --timeouts 1 --client 'write x 1' --junit junit.xml"
+            "0 explore {protocol} --timeouts 1 --client '{client}' --junit junit.xml"
         ));
         let junit = place.read("junit.xml");
         assert_eq!(junit.contains("linearizability"), is_checked, "{junit}");

@@ -9,6 +9,7 @@ use crate::support::invocation::{Ended, Place};
 use crate::support::schedule;
 
 const AUDIT: &str = "node.toml --virtual-time --rate 10";
+const HARMLESS: &str = r#"harmless = ["stop-timed-out"]"#;
 
 pub(super) fn place() -> Place {
     let place = Place::with("node.sh", include_str!("endings/node.sh"));
@@ -23,7 +24,7 @@ fn an_idle_minute_takes_few_calls_of_the_auditor() {
         let place = place();
         let settle = format!("settle_ms = {settle_ms}");
         let subject = place.read("node.toml").replace("settle_ms = 100", &settle);
-        place.write("node.toml", subject);
+        place.write("node.toml", format!("{HARMLESS}\n{subject}"));
 
         let options = "--faults none --seed 0 --time-limit 1 --set running=hang";
         let mut audit = place.command(&format!("audit {AUDIT} {options}"));
@@ -85,13 +86,22 @@ fn a_graceful_stop_must_not_crash() {
 fn a_stop_that_ends_in_a_kill_is_not_graceful() {
     let place = place();
     let audit = format!("{AUDIT} --set stopping=hang");
-    audits(&place, &audit, "0 --faults none");
-    assert!(!place.file("verdict.json").contains("stop-timed-out"));
+    audits(&place, &audit, &format!("2 --faults none => {HARMLESS}"));
+    place.write(
+        "node.toml",
+        format!("{HARMLESS}\n{}", place.read("node.toml")),
+    );
+    audits(
+        &place,
+        &audit,
+        "0 --faults none => declared harmless: n1 had not exited",
+    );
+    place.write("node.toml", include_str!("endings/node.toml"));
 
     audits(
         &place,
         &audit,
-        "2 --faults stop => n1 was killed 300 ms after its stop signal
+        "2 --faults stop => n1 had not exited 300 ms after its stop signal
          1 --faults stop --set 'stopping=overflow; hang'",
     );
     place.run_all("0 logs => is killed, because it is still running");

@@ -351,5 +351,9 @@ fn a_quorum_is_missing_only_if_its_voters_report_events() {
     );
 
     place.write("n2.late", event(r#""term","term":1"#));
+    audits(&place, audit, "2 => n1.log is written in batches");
+
+    let by_line = late.replace("& cat", "& sed -u -n p");
+    place.write("replicas.toml", REPLICAS.replacen("cat", &by_line, 1));
     audits(&place, audit, "1 -v => without a majority");
 }

@@ -72,6 +72,7 @@ fn correct_protocols_are_valid_and_everything_is_tested() {
         let mut asked: BTreeSet<&str> = probes.filter(|probe| is_in_reach(name, probe)).collect();
         let properties = properties_for(name).expect("it has properties");
         asked.extend(properties.iter().map(|property| property.id));
+        asked.remove("RI18"); // Leases are off by default.
 
         let mut plans = Vec::new();
         for workload in workloads {

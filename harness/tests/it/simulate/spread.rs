@@ -39,3 +39,12 @@ fn sizes_that_are_none_are_a_mistake_of_usage() {
          64 spread --bugs RF1",
     );
 }
+
+#[test]
+fn a_small_sample_proves_no_deviation() {
+    for seed in 0..4 {
+        Place::new().run_all(&format!(
+            "0 spread --what anti-entropy --nodes 8 --trials 3 --seed {seed}"
+        ));
+    }
+}

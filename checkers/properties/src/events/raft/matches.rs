@@ -17,6 +17,7 @@ use crate::events::bookkeeping::Bookkeeping;
 use crate::events::context::{Checked, Context, Origin, Problem, Witness};
 use crate::events::index::Index;
 use crate::events::rules::{COMMIT_MATCHED, MATCH_BOUNDED};
+use crate::raft::current_term_commit;
 
 /// The claims that wait until all events up to their times are in.
 #[derive(Clone, Debug, Default)]
@@ -62,10 +63,40 @@ impl Raft {
             } if match_index > bookkeeping.highest_match(at.node, term, follower) => {
                 let claim = self.claim_match(cx, at, term, follower, match_index.into());
                 self.matches.0.extend(claim);
+
+                let could_commit =
+                    self.has_older_majority(bookkeeping, at.node, follower, match_index);
+                cx.checked_if(could_commit && cx.has_clock, &current_term_commit::INFO);
             }
             _ => {}
         }
         Ok(())
+    }
+
+    /// Returns whether a new match index tells a leader that a majority has an uncommitted entry of an older term. That
+    /// is the moment at which it could make the mistake of figure 8.
+    fn has_older_majority(
+        &self,
+        bookkeeping: &Bookkeeping,
+        leader: NodeId,
+        follower: NodeId,
+        match_index: u64,
+    ) -> bool {
+        let (node, index) = (&self.nodes[leader.index()], Index::from(match_index));
+        let Some((leads, configurations)) = self.leadership(leader).zip(node.configurations) else {
+            return false;
+        };
+        if index <= node.commit_index || node.log.term_at(index).is_none_or(|it| it >= leads) {
+            return false;
+        }
+
+        let others = bookkeeping
+            .matching(leader, leads, match_index)
+            .unwrap_or_default();
+        configurations.has_quorum(
+            others.or([leader, follower].into_iter().collect()),
+            Some(index),
+        )
     }
 
     pub(super) fn settle_matches(&mut self, cx: &mut Context, time: u64) -> Checked {

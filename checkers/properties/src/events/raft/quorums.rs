@@ -197,7 +197,7 @@ impl Raft {
         }
 
         // An older entry is safe if all voters have it (Raft §5.4.2), or if a majority has an entry of the leader's term.
-        cx.checked(&current_term_commit::INFO);
+        cx.checked_if(term != leads, &current_term_commit::INFO);
         let is_safe_with = |others: NodeSet| {
             voters.without(holders.or(others)).is_empty()
                 || claim.has_quorum(self.entries.holders_of_term(index, leads).or(others))

@@ -192,7 +192,13 @@ impl Zab {
         {
             self.delivered_before
                 .insert(zxid.epoch, (state, DiagnosticOnly(at)));
-            cx.checked(&primary_integrity::INFO);
+            cx.checked_if(
+                applied
+                    .positions()
+                    .next()
+                    .is_some_and(|it| it.epoch < zxid.epoch),
+                &primary_integrity::INFO,
+            );
             if let Some((missed, by)) = applied.between(state, Zxid { counter: 0, ..zxid }) {
                 let sentence = missed_by_primary(cx, (zxid.epoch, at), (missed, by));
                 return Problem::violation(&primary_integrity::INFO, &[by, at], sentence)

@@ -66,6 +66,11 @@ pub(super) fn network(_: &mut SchemaGenerator) -> Schema {
     one_of(&Vec::from_iter(kinds.iter().map(|kind| kind.name())))
 }
 
+pub(super) fn harmless(_: &mut SchemaGenerator) -> Schema {
+    let names = tribunal_engine::judge::evidence::Harmless::ALL;
+    from_json(json!({"type": "array", "items": {"type": "string", "enum": names}}))
+}
+
 pub(super) fn protocol(_: &mut SchemaGenerator) -> Schema {
     one_of(&["raft", "paxos", "multi-paxos", "zab"])
 }

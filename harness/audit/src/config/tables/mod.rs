@@ -27,6 +27,7 @@ use std::num::NonZeroU32;
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use tribunal_engine::judge::evidence::Harmless;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{Family, Pace};
 use tribunal_engine::plan::workload::{Entry, System};
@@ -69,6 +70,10 @@ pub(crate) struct Tables {
     /// The consistency that the system promises. `--level` overrides it.
     #[cfg_attr(test, schemars(default, schema_with = "crate::config::schema::level"))]
     pub(crate) level: Option<Text>,
+    /// The symptoms that are normal for this system, such as `"stop-timed-out"`.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "crate::config::schema::harmless"))]
+    pub(crate) harmless: Vec<Harmless>,
     pub(crate) hosts: Option<HostsTable>,
     /// `reads = "fresh"` defines the placeholder `{reads}`; `--set reads=stale` overrides it.
     #[serde(default)]
@@ -287,7 +292,15 @@ fn missing_table<T: DeserializeOwned>() -> Spanned<T> {
 const DEFAULT_WORKLOAD: &str = "kv";
 
 /// The top-level keys that apply to a running database.
-const KEYS_WITHOUT_NODES: [&str; 5] = ["name", "parameters", "client", "sql", "checker"];
+const KEYS_WITHOUT_NODES: [&str; 7] = [
+    "name",
+    "parameters",
+    "client",
+    "sql",
+    "workload",
+    "checker",
+    "harmless",
+];
 
 /// The model of a workload that only the properties of the output judge.
 pub(crate) const ONLY_OUTPUT: &str = "[output]";

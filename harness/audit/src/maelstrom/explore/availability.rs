@@ -29,6 +29,8 @@ const DELIVERIES_MAX: usize = 1_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Unavailable {
     Silent,
+    /// It answers some kinds of operations, but never this one.
+    Ignores(&'static str),
     /// It refuses or redirects every request, as a follower may.
     Refuses,
     SilentAfterRestart,
@@ -53,6 +55,7 @@ pub(super) struct Probe<'a> {
 struct Replies {
     best: Outcome,
     served: BTreeSet<&'static str>,
+    answered: BTreeSet<&'static str>,
 }
 
 impl<'a> Probe<'a> {
@@ -83,6 +86,11 @@ impl<'a> Probe<'a> {
         let before = self.ask_all(node);
         if before.best == Outcome::Silent {
             return Some(Unavailable::Silent);
+        }
+
+        let mut kinds = self.requests.iter().map(|it| it.call().function);
+        if let Some(ignored) = kinds.find(|it| !before.answered.contains(it)) {
+            return Some(Unavailable::Ignores(ignored));
         }
 
         let after = restarts.then(|| self.check_restart(node, before.served));
@@ -129,6 +137,9 @@ impl<'a> Probe<'a> {
         for (index, request) in self.requests.iter().enumerate() {
             let outcome = self.ask(node, index, &mut timeouts);
             replies.best = replies.best.max(outcome);
+            replies
+                .answered
+                .extend((outcome != Outcome::Silent).then_some(request.call().function));
             if outcome == Outcome::Served {
                 replies.served.insert(request.call().function);
                 timeouts.fill(0);

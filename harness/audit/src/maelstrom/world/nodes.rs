@@ -34,6 +34,9 @@ pub(super) enum Progress {
 /// become idle.
 const ANSWERS_MAX: usize = 1_000;
 
+/// The Python SDK of Antithesis prints this, because Tribunal tells it where to report assertions.
+const SDK_BANNER: &str = "Assertion output will be sent to: ";
+
 /// The place of a node, whose process can end and start again.
 #[derive(Debug, Default)]
 pub(super) struct Program {
@@ -260,7 +263,7 @@ impl MaelstromWorld {
     fn accept(&mut self, node: Node, line: &[u8]) -> Result<(), NodeProblem> {
         let malformed = |why: String| NodeProblem::malformed(line, &why);
         let text = str::from_utf8(line).map_err(|error| malformed(error.to_string()))?;
-        if text.trim().is_empty() {
+        if text.trim().is_empty() || text.starts_with(SDK_BANNER) {
             return Ok(());
         }
 

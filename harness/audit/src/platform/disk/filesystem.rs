@@ -14,7 +14,7 @@ use fuser::{
 };
 use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 
 use tribunal_virtual_time::nodes::{Disk, DiskCall, SyncScope};
 
@@ -339,7 +339,7 @@ impl Filesystem for Volume {
         });
 
         if origin.contains(WriteFlags::FUSE_WRITE_CACHE) {
-            self.state().folder.omit(Omission::CoarseSyncs);
+            self.state().folder.omit(Limit::CoarseSyncs);
         } else if flags.0 & libc::O_DSYNC != 0 && written.is_ok() {
             // A large write arrives in pieces.
             let (mut state, end) = (self.state(), offset + data.len() as u64);

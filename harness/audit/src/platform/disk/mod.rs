@@ -21,7 +21,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_virtual_time::hosts::{self, Host};
 use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
 
@@ -36,7 +36,7 @@ pub(crate) struct NodeDisk {
     folder: PathBuf,
     trash: PathBuf,
     /// What the disk cannot do on this machine.
-    pub(crate) omission: Option<Omission>,
+    pub(crate) omission: Option<Limit>,
     backend: Backend,
 }
 

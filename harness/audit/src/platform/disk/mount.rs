@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Once;
 
 use fuser::{Config, MountOption, Session, SessionACL};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_report::progress::note;
 
 use super::volume::Volume;
@@ -25,7 +25,7 @@ impl NodeDisk {
             WARNING.call_once(|| {
                 note(&format!("warning: disks cannot see calls of sync and syncfs ({why}); a server that relies on them will lose data"));
             });
-            omission = Some(Omission::SyncsNotSeen { why });
+            omission = Some(Limit::SyncsNotSeen { why });
         }
 
         let mut config = Config::default();

@@ -20,7 +20,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::plan::nemesis::DiskLoss;
 use tribunal_engine::run::disk::{Change, Entry, FileId, Unsynced};
 use tribunal_protocols::draw::{Domain, Draw};
@@ -86,7 +86,7 @@ impl Folder {
         }
     }
 
-    pub(crate) fn omit(&mut self, omission: Omission) {
+    pub(crate) fn omit(&mut self, omission: Limit) {
         self.report.evidence.omit(omission);
     }
 
@@ -94,7 +94,7 @@ impl Folder {
     fn give_up(&mut self, why: impl ToString) {
         self.changing.clear();
         self.unsynced.sync_all(self.unsynced.sequence());
-        self.omit(Omission::ChangeNotTracked {
+        self.omit(Limit::ChangeNotTracked {
             why: why.to_string(),
         });
     }
@@ -218,7 +218,7 @@ impl Folder {
         if was_mapped && is_running {
             self.exempt.push(file);
         } else if was_mapped || self.unsynced.is_dirty(file) {
-            self.omit(Omission::SharedFileSynced);
+            self.omit(Limit::SharedFileSynced);
         }
 
         self.unsynced.sync(file, self.unsynced.sequence());
@@ -273,13 +273,13 @@ impl Folder {
         self.report.evidence.count(Effect::ChangesSeen, seen);
 
         if std::mem::take(&mut self.unsynced.has_written_back) {
-            self.omit(Omission::WrittenBack);
+            self.omit(Limit::WrittenBack);
         }
         if let Some(why) = self.misses_changes.clone() {
-            self.omit(Omission::ChangeNotTracked { why });
+            self.omit(Limit::ChangeNotTracked { why });
         }
         if !self.exempt.is_empty() {
-            self.omit(Omission::SharedMapping);
+            self.omit(Limit::SharedMapping);
         }
     }
 }

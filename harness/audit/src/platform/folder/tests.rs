@@ -111,7 +111,7 @@ fn a_disk_that_has_missed_changes_says_so_after_the_test_begins() {
 
     let why = "refused".to_owned();
     let omissions = Vec::from_iter(disk.report.evidence.omissions);
-    assert_eq!(omissions, [Omission::ChangeNotTracked { why }]);
+    assert_eq!(omissions, [Limit::ChangeNotTracked { why }.into()]);
 }
 
 #[test]

@@ -86,6 +86,8 @@ pub(crate) struct Detail {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Details {
     by_text: BTreeMap<String, Detail>,
+    /// The client's remarks on results, each with the process and the time of its completion.
+    remarks: Vec<(String, Option<u64>, String)>,
 }
 
 impl Details {
@@ -94,6 +96,18 @@ impl Details {
         if self.by_text.get(text).is_none_or(|it| it.setting.is_none()) {
             self.by_text.insert(text.to_owned(), detail);
         }
+    }
+
+    pub(crate) fn add_remark(&mut self, end: &EventRecord, remark: String) {
+        self.remarks
+            .push((end.process.to_string(), end.time_ns, remark));
+    }
+
+    pub(crate) fn remark(&self, end: &EventRecord) -> Option<&str> {
+        let mut at_its_time = self.remarks.iter().filter(|it| it.1 == end.time_ns);
+        at_its_time
+            .find(|it| it.0 == end.process.to_string())
+            .map(|it| &*it.2)
     }
 
     pub(crate) fn of(&self, event: &EventRecord) -> Option<&Detail> {

@@ -171,6 +171,8 @@ struct Client<'a> {
     /// The status and the headers of the last reply in HTTP.
     status: Option<u16>,
     headers: Headers,
+    /// The status and the target of the last redirect that the current operation has followed.
+    redirect: Option<(u16, String)>,
 }
 
 impl<'a> Client<'a> {
@@ -183,6 +185,7 @@ impl<'a> Client<'a> {
             connections: Connections::new((workload == leader::WATCH).then_some(leader::TIMEOUT)),
             status: None,
             headers: Headers::new(),
+            redirect: None,
         }
     }
 
@@ -195,9 +198,13 @@ impl<'a> Client<'a> {
             return outcome(Err(error.caused_by(Cause::NoTable)), false, false);
         };
 
-        let mut exchange = None;
+        let (mut exchange, mut remark) = (None, None);
+        self.redirect = None;
         let result = self.request(table, call, operation).and_then(|reply| {
             let result = self.interpret(table, call, operation, &reply)?;
+            let is_absent =
+                result.is_null() && operation.never_updates() && !table.absent.is_empty();
+            remark = self.remark(is_absent.then_some(&reply));
             if may_have_wrong_shape(operation, &result)
                 && let Reply::Success(body) = &reply
             {
@@ -209,11 +216,34 @@ impl<'a> Client<'a> {
 
         let is_unframed = std::mem::take(&mut self.connections.was_unframed);
         let mut line = outcome(result, operation.never_updates(), is_unframed);
+        if let Some(remark) = remark {
+            line["remark"] = remark.into();
+        }
         // The audit reads this only if it rejects the result.
         if let Some(exchange) = exchange {
             line["error"] = exchange.into();
         }
         line
+    }
+
+    /// Says what a result owes to a redirect, or to a reply that was taken for no value.
+    fn remark(&self, absence: Option<&Reply>) -> Option<String> {
+        let redirect = self.redirect.iter().map(|(status, location)| {
+            format!("followed a redirect ({status}) to {}", shown(location))
+        });
+        let absence = absence.map(|reply| {
+            let text = match reply {
+                Reply::Success(body) => shown(&text_of(body)),
+                Reply::Error(message) => shown(message),
+            };
+            let status = self
+                .status
+                .map_or(String::new(), |it| format!("HTTP {it} "));
+            format!("got {status}'{text}', which was taken for no value")
+        });
+
+        let parts = Vec::from_iter(redirect.chain(absence));
+        (!parts.is_empty()).then(|| parts.join(", and "))
     }
 
     fn placeholders<'b>(&self, call: &'b Json) -> Placeholders<'b>
@@ -306,6 +336,7 @@ impl<'a> Client<'a> {
                 }
                 return Ok(reply);
             };
+            self.redirect = Some((response.status, location.clone()));
             target = next;
         }
         Err(Error::indeterminate(format!(

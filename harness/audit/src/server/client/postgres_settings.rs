@@ -55,15 +55,7 @@ const RESTRICTED: [(&str, &str, &[&str]); 15] = [
     ("service", "PGSERVICE", &[]),
 ];
 
-/// The user's files and variables are not meant for servers that an audit starts, so they apply only if `is_attached`.
-pub(super) fn complete(url: &mut Url, is_attached: bool) -> Result<(), String> {
-    let variable = |name: &str| variable(name).filter(|_| is_attached || name == "PGSSLMODE");
-    let file = |name: &str| {
-        Some(in_home(".postgresql")?.join(name))
-            .filter(|it| is_attached && it.exists())
-            .map(|it| it.display().to_string())
-    };
-
+fn name_database(url: &mut Url, default: Option<String>) {
     // The server would take the user's name too, but the driver would look for no database in ~/.pgpass.
     if url.database.is_empty() && url.parameter("dbname").is_none() {
         let user = url
@@ -76,8 +68,20 @@ pub(super) fn complete(url: &mut Url, is_attached: bool) -> Result<(), String> {
                     .to_owned()
             })
         };
-        url.set_parameter("dbname", &variable("PGDATABASE").unwrap_or_else(user));
+        url.set_parameter("dbname", &default.unwrap_or_else(user));
     }
+}
+
+/// The user's files and variables are not meant for servers that an audit starts, so they apply only if `is_attached`.
+pub(super) fn complete(url: &mut Url, is_attached: bool) -> Result<(), String> {
+    let variable = |name: &str| variable(name).filter(|_| is_attached || name == "PGSSLMODE");
+    let file = |name: &str| {
+        Some(in_home(".postgresql")?.join(name))
+            .filter(|it| is_attached && it.exists())
+            .map(|it| it.display().to_string())
+    };
+
+    name_database(url, variable("PGDATABASE"));
 
     for (parameter, name, allowed) in RESTRICTED {
         let given = url

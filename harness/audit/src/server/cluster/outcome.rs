@@ -6,19 +6,25 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::judge::level::convergence;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::choices::unrestricted_seed;
+use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::recovery::Blame;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::fault_coverage::longest_outage_us;
 use tribunal_engine::run::system::drive::Driven;
 use tribunal_histories::Process;
+use tribunal_histories::{EventRecord, Kind};
 
 use super::Cluster;
+use crate::config::tables::CheckerTable;
 use crate::ending::ending;
 use crate::server::earlier_faults;
 use crate::server::ended_run::EndedRun;
 use crate::server::hang::Stalls;
 use crate::server::plan::Technique;
 use crate::world::{Machines, keep_script};
+
+/// The number of the first client of an update that follows the final reads. Each has its own.
+const FIRST_LATE_CLIENT: u32 = 1_000_000;
 
 impl Cluster {
     /// Saves the faults and the script of the run, from which it can be repeated and shrunk.
@@ -93,7 +99,7 @@ impl Cluster {
 
         // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
         let mut evidence = run.evidence;
-        evidence.omissions.extend(nodes.stop_timeouts);
+        evidence.omit_all(nodes.stop_timeouts);
 
         let mut feedback = self.steering.feedback;
         if !run.plan.search.uses(Technique::Feedback) {
@@ -115,7 +121,9 @@ impl Cluster {
             .stalls
             .iter()
             .any(|it| !matches!(it.work.blame, Blame::Gap(_)));
-        if has_stalled || run.is_over.load(Ordering::Relaxed) || run.failure.is_some() {
+        if run.plan.settings.tables.checker.values().any(reads_files) {
+            events.extend(with_unknown_outcomes(&unchecked, run.plan.declarations()));
+        } else if has_stalled || run.is_over.load(Ordering::Relaxed) || run.failure.is_some() {
             events.extend(
                 unchecked
                     .into_iter()
@@ -128,6 +136,7 @@ impl Cluster {
             error_details: run.error_details,
             working: run.recovery.baseline.kinds().map(str::to_owned).collect(),
             were_isolated,
+            needed: run.recovery.baseline.needed(),
             healed_after: driven.healed_after,
             probe_events: self
                 .recovered
@@ -157,4 +166,32 @@ impl Cluster {
             events,
         }
     }
+}
+
+fn reads_files(checker: &CheckerTable) -> bool {
+    checker
+        .command
+        .get_ref()
+        .iter()
+        .any(|word| word.get_ref().contains("{data"))
+}
+
+/// Keeps the faults and the updates of the last probes. The nodes' files may have them, but no final read can.
+fn with_unknown_outcomes(events: &[EventRecord], declarations: Declarations) -> Vec<EventRecord> {
+    let mut kept = Vec::new();
+    for (client, event) in (FIRST_LATE_CLIENT..).zip(events) {
+        if event.process == Process::Nemesis {
+            kept.push(event.clone());
+        } else if event.kind == Kind::Invoke
+            && declarations.of(&event.function).is_update(&event.value)
+        {
+            let process = Process::Client(client);
+            kept.extend([Kind::Invoke, Kind::Info].map(|kind| EventRecord {
+                process,
+                kind,
+                ..event.clone()
+            }));
+        }
+    }
+    kept
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::plan::generator::{Call, seq};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::witnesses::{spare_key, with_witnesses};
@@ -193,7 +193,7 @@ impl Cluster {
                 run.evidence.fresh_copies.extend(baseline.summary());
                 run.recovery.baseline = baseline;
             }
-            Some(None) => run.evidence.omit(Omission::NoFreshCopy),
+            Some(None) => run.evidence.omit(Symptom::NoFreshCopy),
             None => {}
         }
 

@@ -8,7 +8,7 @@ use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
 
 use regex_lite::Regex;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_histories::NodeId;
 
 use super::context::RunContext;
@@ -57,7 +57,7 @@ pub(super) fn check(run: &RunContext) -> Result<(), String> {
         .plan
         .omissions
         .iter()
-        .any(|it| matches!(it, Omission::RealTime { .. }))
+        .any(|it| matches!(it, Limit::RealTime { .. }))
     {
         let texts = NodeId::all(run.plan.nodes).flat_map(|it| run.vars(None).given_to_node(it));
         places.extend(

@@ -3,7 +3,9 @@
 //! For example, with `definite = [500]`, a write of 3 that got this status has failed, and a later read returns 3. With an
 //! unknown outcome for that write, the history is valid. So the entry may be wrong, and not the server.
 
+use tribunal_checkers::Verdict;
 use tribunal_checkers::{Answer, CheckerEntry};
+use tribunal_engine::judge::anomaly::involved;
 use tribunal_engine::judge::{history_of, level};
 use tribunal_histories::{History, Kind, Process};
 
@@ -48,6 +50,25 @@ pub(super) fn answer_if(
     let mut request = request(plan);
     request.limits.states_max = STATES_MAX;
     Some(level::check(&history, &request, plan.level.as_ref(), stop).answer())
+}
+
+/// Describes a redirect, or a reply that was taken for no value, on which a counterexample rests.
+pub(super) fn decisive_reply(
+    run: &EndedRun,
+    history: &History,
+    verdict: &Verdict,
+) -> Option<String> {
+    involved(history, verdict)
+        .into_iter()
+        .rev()
+        .find_map(|invoked| {
+            let end = history.record(history.pair(invoked)?);
+            let remark = run.error_details.remark(&end)?;
+            Some(format!(
+                "The `{}` of client {} {remark}.",
+                end.function, end.process
+            ))
+        })
 }
 
 /// Names the key of the subject file without which an invalid history would be valid.

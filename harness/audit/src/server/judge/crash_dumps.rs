@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::Judged;
-use tribunal_engine::judge::evidence::{Effect, Evidence, Omission, SkippedCrash};
+use tribunal_engine::judge::evidence::{Effect, Evidence, Limit, SkippedCrash};
 use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::Protocol;
 
@@ -95,11 +95,7 @@ impl Judge<'_> {
                 skipped.insert(SkippedCrash::Unreadable);
             }
         }
-        evidence.omissions.extend(
-            skipped
-                .into_iter()
-                .map(|why| Omission::CrashNotDumped { why }),
-        );
+        evidence.omit_all(skipped.into_iter().map(|why| Limit::CrashNotDumped { why }));
         self.compare(protocol, &dumps)
     }
 

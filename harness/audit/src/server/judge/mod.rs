@@ -14,13 +14,14 @@ mod redelivery;
 mod running;
 mod stored;
 mod success;
+mod symptoms;
 pub(super) mod unfinished;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
-use tribunal_engine::judge::evidence::{Effect, Evidence, Omission};
+use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
 use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
@@ -100,23 +101,16 @@ pub(super) fn judge(
     let (verdict, mut exercised) =
         judge.verdict(&history, &files, output.doubts, &mut violations, stop);
     let mut evidence = judge.evidence(&files, output.excused);
-    evidence.omissions.extend(output.omissions);
-    evidence
-        .omissions
-        .extend(Failures::of(plan, &run, &history).omissions(stop));
+    evidence.omit_all(output.omissions);
+    evidence.omit_all(Failures::of(plan, &run, &history).omissions(stop));
     judge.add_counts(&history, &verdict, &mut evidence);
     judge.count_jobs(&lines, &mut evidence);
     database::add_evidence(&judge.programs(), &run, &history, &mut evidence, stop);
+    judge.add_symptoms(&history, &verdict, &mut evidence, stop);
     let label = |node| plan.settings.label(node);
     evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
-    if let Some(mut feedback) = run.feedback.clone() {
-        feedback
-            .goals
-            .extend(output.goals.into_iter().chain(run.received.goals.clone()));
-        // Without the file, the search learns less from this run.
-        let _ = crate::world::feedback::write(&feedback, &judge.folder);
-    }
+    judge.write_feedback(output.goals);
 
     tidy(&judge.folder, verdict.answer() != Answer::Valid);
     kept(
@@ -136,13 +130,16 @@ pub(super) fn judge(
         ..outcomes
     };
 
-    let observed = Observed::new(outcomes, evidence);
+    let mut observed = Observed::new(outcomes, evidence);
     if plan.time != Time::Virtual && folder.exists() {
         let lines = lines.iter().chain(&shutdown);
         let journal: Vec<_> = lines.map(|line| line.entry()).collect();
         // Without the file, the report only lacks its timeline.
         let _ = timeline::write(&folder, plan, &observed, &journal, false);
     }
+    observed
+        .evidence
+        .declare_harmless(&plan.settings.tables.harmless);
     observed
 }
 
@@ -222,6 +219,17 @@ struct Judge<'a> {
 type Exercised = BTreeMap<&'static str, u64>;
 
 impl Judge<'_> {
+    /// Leaves what a search can learn from this run, with the goals that its output has reached.
+    fn write_feedback(&self, goals: BTreeMap<u64, u64>) {
+        if let Some(mut feedback) = self.run.feedback.clone() {
+            feedback
+                .goals
+                .extend(goals.into_iter().chain(self.run.received.goals.clone()));
+            // Without the file, the search learns less from this run.
+            let _ = crate::world::feedback::write(&feedback, &self.folder);
+        }
+    }
+
     /// Judges the lines of the run, and those of its shutdown.
     fn output(&self, history: &History, lines: &[Line], shutdown: &[Line]) -> JudgedOutput {
         let (run, properties) = (self.run, &self.plan.settings.output);
@@ -290,6 +298,8 @@ impl Judge<'_> {
         if verdict.answer() == Answer::Valid {
             verdict.sentences.append(&mut remarks);
         }
+        let reply = assumptions::decisive_reply(run, history, &verdict);
+        verdict.sentences.extend(reply);
         self.add_context(&mut verdict, violations);
         (verdict, exercised)
     }
@@ -336,9 +346,7 @@ impl Judge<'_> {
             assertions: run.received.assertions.clone(),
             ..run.evidence.clone()
         };
-        evidence
-            .omissions
-            .extend(excused.map(|line| Omission::DefectExcused { line }));
+        evidence.omit_all(excused.map(|line| Limit::DefectExcused { line }));
         let replica_sets = self.plan.replica_sets(run.unused);
         run.printed
             .add_evidence(EventSource::Output, &replica_sets, &mut evidence);
@@ -353,19 +361,19 @@ impl Judge<'_> {
             _ => true,
         });
         evidence.effects.extend(files.crashes.effects.clone());
-        evidence.omissions.extend(files.crashes.omissions.clone());
+        evidence.omit_all(files.crashes.omissions.clone());
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {
-            evidence.omit(Omission::LinesRoughlyOrdered);
+            evidence.omit(Limit::LinesRoughlyOrdered);
         }
         if self.plan.settings.tables.faults.drift.is_some() && self.plan.time != Time::Virtual {
-            evidence.omit(Omission::OptionUnused {
+            evidence.omit(Limit::OptionUnused {
                 option: "drift_percent".to_owned(),
                 why: "clocks drift only in virtual time".to_owned(),
             });
         }
         if run.log_lengths.has_shrunk() {
             let has_properties = self.plan.settings.tables.output.has_properties();
-            evidence.omit(Omission::LogTruncated { has_properties });
+            evidence.omit(Limit::LogTruncated { has_properties });
         }
         evidence
     }

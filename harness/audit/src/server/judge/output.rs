@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::violated::PROCESSES;
 use tribunal_histories::{Digest, History, NodeId};
 
@@ -26,7 +26,7 @@ pub(super) struct JudgedOutput {
     /// The verdicts of the properties that could not be judged.
     pub(super) doubts: Vec<Verdict>,
     /// The gaps in what the properties have tested.
-    pub(super) omissions: Vec<Omission>,
+    pub(super) omissions: Vec<Limit>,
     /// The number of matching lines for each property that must sometimes hold.
     pub(super) probes: BTreeMap<&'static str, u64>,
     /// The number of lines that each of the other properties has checked.

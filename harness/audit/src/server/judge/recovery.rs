@@ -1,7 +1,7 @@
 //! Judges whether the system works again after the faults.
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::{LIVENESS, holds};
 use tribunal_histories::History;
 
@@ -11,8 +11,8 @@ use crate::embedded;
 impl Judge<'_> {
     /// Returns whether the run lacks its final reads because of a fault that needs an operator.
     pub(super) fn needs_operator(&self) -> bool {
-        let mut omissions = self.run.evidence.omissions.iter();
-        omissions.any(|it| matches!(it, Omission::OperatorNeeded { .. }))
+        let mut limits = self.run.evidence.limits();
+        limits.any(|it| matches!(it, Limit::OperatorNeeded { .. }))
     }
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.

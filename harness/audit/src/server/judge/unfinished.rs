@@ -4,7 +4,7 @@
 //! final reads are missing.
 
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::investigate::regression::Symptom;
+use tribunal_engine::investigate::regression::FailureKind;
 use tribunal_engine::judge::anomaly::involved;
 use tribunal_engine::judge::{Outcomes, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
@@ -46,7 +46,7 @@ pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
     parts.extend(violations.iter().map(Violation::verdict));
     parts.push(cut_short(STOPPED.to_owned()));
     let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
-    run.violated = Symptom::of_run(&run).unwrap_or_default().property;
+    run.violated = FailureKind::of_run(&run).unwrap_or_default().property;
     run
 }
 

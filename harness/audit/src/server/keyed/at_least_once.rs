@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Incident;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_histories::{History, NodeId, Operation, Outcome, Value};
 use tribunal_report::explain::{asked, whole};
 
@@ -189,7 +189,7 @@ pub(crate) fn check(
         return Checked {
             count,
             objection: None,
-            omission: (expected.len() < done.len()).then(|| Omission::KeyShared {
+            omission: (expected.len() < done.len()).then(|| Limit::KeyShared {
                 property: (*name).to_owned(),
             }),
         };

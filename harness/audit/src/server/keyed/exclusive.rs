@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::recovery::{self, Lock};
 
 use super::{Checked, Output, undecided};
@@ -167,7 +167,7 @@ pub(crate) fn check(property: &Exclusive, output: &Output<'_>) -> Checked {
     });
     let count = holds.iter().filter(|it| it.is_observable(lines)).count() as u64;
     let is_uncontested = count > 0 && latest.values().all(|by_node| by_node.len() == 1);
-    let omission = is_uncontested.then(|| Omission::SingleHolder {
+    let omission = is_uncontested.then(|| Limit::SingleHolder {
         property: property.name.to_owned(),
     });
     Checked {

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Incident, Quote};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 
 use super::logs::lines::Line;
 use crate::config::tables::output::OutputProperties;
@@ -40,7 +40,7 @@ pub(super) struct Checked {
     /// An invalid or unknown verdict. `None` if the property holds.
     pub(super) objection: Option<Verdict>,
     /// A reason why it has tested less than it seems to.
-    pub(super) omission: Option<Omission>,
+    pub(super) omission: Option<Limit>,
 }
 
 impl Checked {

@@ -1,7 +1,7 @@
 //! The parts of a plan that follow from the promised consistency.
 
 use tribunal_checkers::CheckerEntry;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_histories::NodeSet;
 
@@ -49,17 +49,17 @@ impl Plan {
     }
 
     /// Lists what runs cannot find because reads may be stale.
-    pub(crate) fn level_omissions(&self) -> Vec<Omission> {
+    pub(crate) fn level_omissions(&self) -> Vec<Limit> {
         let mut omissions = Vec::new();
         if !self.allows_stale_reads() {
             return omissions;
         }
 
         if !self.has_witnesses() && self.workload.model != "list-append" {
-            omissions.push(Omission::OverwrittenLosses);
+            omissions.push(Limit::OverwrittenLosses);
         }
         if self.clients() < self.settings.served_nodes() {
-            omissions.push(Omission::ReplicasWithoutClients);
+            omissions.push(Limit::ReplicasWithoutClients);
         }
         omissions
     }

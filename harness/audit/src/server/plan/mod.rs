@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tribunal_checkers::Limits;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{
@@ -92,7 +92,7 @@ pub struct Plan {
     /// True if one of those failures is a stale read.
     pub accepts_stale_reads: bool,
     /// What all runs leave out.
-    pub omissions: Vec<Omission>,
+    pub omissions: Vec<Limit>,
     /// Its part in a self-test, if it has one.
     pub trial: Option<Trial>,
 }

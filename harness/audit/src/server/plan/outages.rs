@@ -1,6 +1,6 @@
 //! The outages with which recovery is examined. They use only the audit's own kinds of faults, within its limits.
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::{Capability, Family};
 use tribunal_engine::recovery::{Method, OutagePlan};
 use tribunal_histories::NodeSet;
@@ -8,6 +8,7 @@ use tribunal_histories::NodeSet;
 use super::Plan;
 use crate::config::tables::faults::DownMax;
 use crate::embedded;
+use crate::time::Time;
 
 impl Plan {
     /// Divides all nodes into sets that run the same program.
@@ -24,10 +25,14 @@ impl Plan {
     }
 
     /// Returns the gentlest of the selected ways to take nodes away, and the most nodes that its variants take.
-    fn outage_method(&self) -> Option<(Method, usize)> {
+    pub(crate) fn outage_method(&self) -> Option<(Method, usize)> {
+        self.selected_method(&Method::ALL)
+    }
+
+    fn selected_method(&self, among: &[Method]) -> Option<(Method, usize)> {
         let families = self.nemesis.possible(&self.capabilities());
         let needs_operator = &self.settings.tables.faults.needs_operator;
-        let mut methods = Method::ALL.into_iter().filter(|it| {
+        let mut methods = among.iter().copied().filter(|it| {
             needs_operator
                 .iter()
                 .all(|name| name.get_ref() != it.name())
@@ -80,11 +85,28 @@ impl Plan {
         }
     }
 
+    /// Lists the gentlest outages of each set of replicas. What `tolerates` promises must also hold during kills.
     pub(crate) fn outage_plans(&self, members: NodeSet) -> Vec<OutagePlan> {
-        let Some((method, size_max)) = self.outage_method().filter(|_| self.has_probes()) else {
+        let Some(gentlest) = self.outage_method().filter(|_| self.has_probes()) else {
             return Vec::new();
         };
 
+        let mut plans = self.plans_with(gentlest, members);
+        if let Some(kill) = self
+            .selected_method(&[Method::Kill])
+            .filter(|it| *it != gentlest)
+            && self.time == Time::Virtual
+        {
+            plans.extend(
+                self.plans_with(kill, members)
+                    .into_iter()
+                    .filter(|it| it.tolerates > 0),
+            );
+        }
+        plans
+    }
+
+    fn plans_with(&self, (method, size_max): (Method, usize), members: NodeSet) -> Vec<OutagePlan> {
         let tables = &self.settings.tables;
         let plans = self
             .promises(members)
@@ -114,7 +136,7 @@ impl Plan {
     }
 
     /// Says why the outages do not cover `tolerates`, if they do not.
-    pub(crate) fn untested_promise(&self) -> Option<Omission> {
+    pub(crate) fn untested_promise(&self) -> Option<Limit> {
         let tolerates = self
             .settings
             .tables
@@ -160,6 +182,6 @@ impl Plan {
         } else {
             return None;
         };
-        Some(Omission::OutagesUntested { why, is_promised })
+        Some(Limit::OutagesUntested { why, is_promised })
     }
 }

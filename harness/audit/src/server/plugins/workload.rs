@@ -22,7 +22,7 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::{Call, Generator, calls, once, seq};
 use tribunal_engine::plan::workload::{Options, Workload, retried};
@@ -93,14 +93,13 @@ impl Listing {
     }
 
     /// Returns what a run has left out that began this many operations before the faults ended.
-    pub(crate) fn omission(&self, begun: usize) -> Option<Omission> {
+    pub(crate) fn omission(&self, begun: usize) -> Option<Limit> {
         let listed = self.count;
         if self.is_cut {
-            let omission = Omission::OperationsUnread { read: listed };
+            let omission = Limit::OperationsUnread { read: listed };
             return self.finals.is_empty().then_some(omission);
         }
-        (begun + self.reserved(begun) < listed)
-            .then_some(Omission::OperationsLeft { begun, listed })
+        (begun + self.reserved(begun) < listed).then_some(Limit::OperationsLeft { begun, listed })
     }
 }
 

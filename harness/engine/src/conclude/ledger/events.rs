@@ -76,8 +76,10 @@ fn add_skipped(rows: &mut Vec<Row>, coverage: &EventCoverage, planned: &BTreeSet
         let required = properties
             .iter()
             .find(|name| planned.contains(&property(name)));
-        let is_required =
-            why == SkippedCheck::ForgottenEntries || required.is_some() && why.may_hide_violation();
+        let is_required = matches!(
+            why,
+            SkippedCheck::ForgottenEntries | SkippedCheck::SkippedEntries
+        ) || required.is_some() && why.may_hide_violation();
         let need = if is_required {
             Need::Required
         } else {

@@ -12,7 +12,7 @@ pub mod replicas;
 use tribunal_checkers::Answer;
 
 use crate::investigate::regression::{Standing, State};
-use crate::judge::evidence::{Effect, Evidence, Omission};
+use crate::judge::evidence::{Effect, Evidence, Harmless, Limit, Omission, Symptom};
 use crate::judge::obligation::{Cause, Need, Obligation, Row};
 use crate::plan::nemesis::{Capability, STOP, without_effect};
 use crate::run::coverage::Coverage;
@@ -49,9 +49,9 @@ pub(crate) fn is_hopeless(subjects: &[&dyn Subject], totals: &Totals) -> bool {
         return false;
     }
 
-    totals.evidence.omissions.iter().any(|omission| match omission {
-        Omission::NoFreshCopy => totals.operations.ok == 0 && totals.operations.total() > 0,
-        Omission::OperationBroken { operation, needs_no_fault: true, .. } => {
+    totals.evidence.symptoms().any(|symptom| match symptom {
+        Symptom::NoFreshCopy => totals.operations.ok == 0 && totals.operations.total() > 0,
+        Symptom::OperationBroken { operation, needs_no_fault: true, .. } => {
             let described = Vec::from_iter(subjects.iter().map(|it| it.describe()));
             let rows = of_sweep(subjects, &described, totals);
             rows.iter().any(|row| {
@@ -89,12 +89,7 @@ pub(super) fn of_sweep(
         .coverage
         .values()
         .any(|it| *it != Coverage::default());
-    if !has_complete_run
-        && totals
-            .evidence
-            .omissions
-            .contains(&Omission::KnownFailureEndedRun)
-    {
+    if !has_complete_run && totals.evidence.has_limit(&Limit::KnownFailureEndedRun) {
         rows.push(Row::new(Obligation::CompleteRun, Need::Required, 0));
         return rows;
     }
@@ -193,8 +188,19 @@ fn explain_idle_faults(rows: &mut [Row], subjects: &[Description], evidence: &Ev
 
 /// Gives the rows that lack graceful stops their cause, if stops were injected but timed out. More seeds would not help.
 fn explain_stops(rows: &mut [Row], evidence: &Evidence) {
-    let mut omissions = evidence.omissions.iter();
-    if !omissions.any(|it| matches!(it, Omission::StopTimedOut { .. })) {
+    if !evidence.omissions.iter().any(|it| {
+        matches!(
+            it,
+            Omission::Symptom(Symptom::StopTimedOut { .. })
+                | Omission::Limit(
+                    Limit::StopDisturbed { .. }
+                        | Limit::Harmless {
+                            symptom: Harmless::StopTimedOut,
+                            ..
+                        }
+                )
+        )
+    }) {
         return;
     }
 
@@ -255,8 +261,9 @@ fn of_plan(
                 .get(description.workload().name)?
                 .nodes
                 .values();
-            let mut omissions = evidence.omissions.iter();
-            let is_excused = omissions.any(|it| matches!(it, Omission::OperatorNeeded { .. }));
+            let is_excused = evidence
+                .limits()
+                .any(|it| matches!(it, Limit::OperatorNeeded { .. }));
             let need = if is_excused { Need::Listed } else { *need };
             (need, nodes.map(|node| node.last.ok).sum())
         }
@@ -366,10 +373,7 @@ pub(super) fn of_properties(subjects: &[Description], totals: &Totals, need: Nee
 /// Returns the row of a kept failure, unless it has failed again, or does not belong to this test. An accepted failure
 /// has one only if its run has no verdict, because that may hide a new failure.
 pub(super) fn of_kept(kept: &Standing) -> Option<Row> {
-    let is_cut_short = kept
-        .evidence
-        .omissions
-        .contains(&Omission::KnownFailureEndedRun);
+    let is_cut_short = kept.evidence.has_limit(&Limit::KnownFailureEndedRun);
     let is_undecided = matches!(kept.state, State::Undecided { .. }) && !is_cut_short;
     if kept.accepted.is_some() && !is_undecided {
         return None;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::property;
 
 use crate::judge::Outcomes;
-use crate::judge::evidence::Omission;
+use crate::judge::evidence::Limit;
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::nemesis::FamilyOutline;
@@ -18,7 +18,7 @@ pub(super) struct Outline {
     /// The flags that tell it from the other subjects of its test.
     pub(super) setup: String,
     pub(super) sampling: Sampling,
-    pub(super) omissions: Vec<Omission>,
+    pub(super) omissions: Vec<Limit>,
     pub(super) obligations: Vec<(Obligation, Need)>,
     name: &'static str,
     demands: DemandsOutline,

@@ -11,7 +11,7 @@ use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_histories::{EventRecord, History, Kind, Operation, Outcome, Process, Value};
 
-use super::symptom::{Symptom, parts};
+use super::symptom::{FailureKind, parts};
 use crate::judge::anomaly::decisive;
 use crate::judge::culprits::{culprits, wrong_answer};
 use crate::judge::level::{STALE_READ, convergence};
@@ -102,11 +102,11 @@ pub(super) fn covers_recovery(history: &History, items: &BTreeSet<(Value, Value)
 pub fn damage(
     subject: &dyn Subject,
     run: &Outcomes,
-    symptom: &Symptom,
+    symptom: &FailureKind,
     stop: &dyn Fn() -> bool,
 ) -> Option<usize> {
     let has_symptom = |verdict: &Verdict| {
-        Symptom::of(&run.history, verdict).is_some_and(|it| it.group() == symptom.group())
+        FailureKind::of(&run.history, verdict).is_some_and(|it| it.group() == symptom.group())
     };
     let part = parts(&run.verdict).iter().find(|it| has_symptom(it))?;
     if damaged(&run.history, part).is_empty() {

@@ -15,8 +15,8 @@ use super::Regression;
 use super::acceptance::Acceptance;
 use super::anomalies::{Anomalies, counterexample, covers_recovery, damaged};
 use super::rerun::Rerun;
-use super::symptom::{Symptom, parts};
-use crate::judge::evidence::{Evidence, Omission};
+use super::symptom::{FailureKind, parts};
+use crate::judge::evidence::{Evidence, Limit};
 use crate::judge::{Outcomes, holds};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
@@ -66,19 +66,14 @@ impl Losses {
     fn record(self, evidence: &mut Evidence) {
         if self.is_cut_short {
             // The early end explains these two.
-            evidence.omissions.retain(|it| {
-                !matches!(
-                    it,
-                    Omission::ScheduleIncomplete { .. } | Omission::FinalOperationFailed { .. }
-                )
-            });
-            evidence.omit(Omission::KnownFailureEndedRun);
+            evidence.excuse_early_end();
+            evidence.omit(Limit::KnownFailureEndedRun);
         }
         if self.hides_recovery {
-            evidence.omit(Omission::KnownFailureHidRecovery);
+            evidence.omit(Limit::KnownFailureHidRecovery);
         }
         if let Some(checker) = self.unfinished {
-            evidence.omit(Omission::KnownFailureMayHide { checker });
+            evidence.omit(Limit::KnownFailureMayHide { checker });
         }
     }
 }
@@ -91,7 +86,7 @@ struct Review<'a> {
     run: &'a Outcomes,
     script: Option<&'a Script>,
     stop: &'a dyn Fn() -> bool,
-    acceptances: BTreeMap<Symptom, Option<Acceptance<'a>>>,
+    acceptances: BTreeMap<FailureKind, Option<Acceptance<'a>>>,
     /// True if a symptom is accepted, but the run has more of it.
     has_excess: bool,
     losses: Losses,
@@ -104,7 +99,7 @@ impl Review<'_> {
         let mut anomalies = Anomalies::new(self.subject, self.run, part, self.stop);
         let mut damages = BTreeMap::new();
         while let Some(verdict) = anomalies.next() {
-            let Some(symptom) = Symptom::of(history, &verdict) else {
+            let Some(symptom) = FailureKind::of(history, &verdict) else {
                 return self.after_the_last(part, verdict, anomalies.is_blind);
             };
             let Some(damage_max) = self.damage_max(&symptom) else {
@@ -157,7 +152,7 @@ impl Review<'_> {
     }
 
     /// Returns how much of a symptom is accepted in this run, if any is.
-    fn damage_max(&mut self, symptom: &Symptom) -> Option<usize> {
+    fn damage_max(&mut self, symptom: &FailureKind) -> Option<usize> {
         let rerun = Rerun {
             subject: self.subject,
             run: self.run,
@@ -231,7 +226,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
             rest[0].sentences.push(id);
         }
         run.verdict = Verdict::merge(RUN, rest);
-        run.violated = Symptom::of_run(run).unwrap_or_default().property;
+        run.violated = FailureKind::of_run(run).unwrap_or_default().property;
         losses
     }
 

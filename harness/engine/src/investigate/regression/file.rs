@@ -354,21 +354,22 @@ pub fn add(path: &Path, text: &str, reason: Option<&str>) -> Result<bool> {
     tribunal_histories::file::update(path, |before| with_entry(before, text, reason))
 }
 
+/// Returns the kinds of faults of an entry. The ID of a failure that was not shrunk does not depend on them.
+fn kinds(entry: &Regression) -> Option<impl PartialEq + use<>> {
+    let layout = Layout {
+        groups: entry.groups.clone(),
+        ..Layout::default()
+    };
+    let script = entry.script.as_ref();
+    let of_script = script.map(|it| Injected::of_script(it, &layout).kinds());
+    of_script.or(entry.faults.clone())
+}
+
 pub(super) fn with_entry(before: &str, text: &str, reason: Option<&str>) -> Result<String> {
     let (new, source) = parse(text)?
         .into_iter()
         .next()
         .context("there is no entry")?;
-    // The ID of a failure that was not shrunk does not depend on its faults.
-    let kinds = |entry: &Regression| {
-        let layout = Layout {
-            groups: entry.groups.clone(),
-            ..Layout::default()
-        };
-        let script = entry.script.as_ref();
-        let of_script = script.map(|it| Injected::of_script(it, &layout).kinds());
-        of_script.or(entry.faults.clone())
-    };
     let is_same = |(old, _): &(Regression, _)| {
         (old.seed, &old.test, &old.id, &old.symptom, &old.setup)
             == (new.seed, &new.test, &new.id, &new.symptom, &new.setup)

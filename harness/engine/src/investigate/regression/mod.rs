@@ -1,6 +1,6 @@
 //! Failures that a team keeps: as tests that run first, or as known failures that it accepts.
 //!
-//! A failure is identified by its [`Symptom`] and by the kinds of faults that it [`Needs`], such as "lost write, needs a
+//! A failure is identified by its [`FailureKind`] and by the kinds of faults that it [`Needs`], such as "lost write, needs a
 //! power failure". Neither depends on seeds, nodes, values or times.
 
 mod acceptance;
@@ -23,7 +23,7 @@ pub use self::needs::{Injected, Needs};
 pub use self::rerun::Rerun;
 pub use self::standing::{Standing, State};
 pub(crate) use self::symptom::as_stored;
-pub use self::symptom::{Symptom, at_one_node, in_group};
+pub use self::symptom::{FailureKind, at_one_node, in_group};
 use crate::plan::script::Script;
 
 /// An entry of a regression [file](mod@file).
@@ -34,7 +34,7 @@ pub struct Regression {
     pub test: String,
     /// The fingerprint. It is empty if the entry is only a seed.
     pub id: String,
-    pub symptom: Symptom,
+    pub symptom: FailureKind,
     /// True if it violates an assertion that a correct program must still reach.
     pub must_reach: bool,
     /// `None` if the failure was not shrunk.

@@ -10,7 +10,7 @@ use std::fmt;
 use tribunal_histories::{History, NodeId, Process};
 
 use super::rerun::Rerun;
-use super::symptom::Symptom;
+use super::symptom::FailureKind;
 use crate::judge::Outcomes;
 use crate::plan::nemesis::recorded::held_node;
 use crate::plan::nemesis::{DELAY_CAUSE, Fault, NodeNames, RESTART, STOP, USER_PREFIX};
@@ -247,7 +247,7 @@ impl Needs {
     /// failure. Here, a stop and a kill may replace each other.
     pub fn explain(
         &self,
-        symptom: &Symptom,
+        symptom: &FailureKind,
         subject: &dyn Subject,
         (run, script): (&Outcomes, Option<&Script>),
         stop: &dyn Fn() -> bool,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tribunal_checkers::Answer;
 
 use super::anomalies::Anomalies;
-use super::symptom::{Symptom, parts, property_of};
+use super::symptom::{FailureKind, parts, property_of};
 use crate::judge::Outcomes;
 use crate::plan::script::Script;
 use crate::subject::{Attempt, Repeat, Subject};
@@ -17,7 +17,7 @@ static NUMBER: AtomicUsize = AtomicUsize::new(1 << 30);
 pub struct Rerun<'a> {
     pub subject: &'a dyn Subject,
     pub run: &'a Outcomes,
-    pub symptom: &'a Symptom,
+    pub symptom: &'a FailureKind,
     pub stop: &'a dyn Fn() -> bool,
 }
 
@@ -42,7 +42,7 @@ impl Rerun<'_> {
                 return None;
             }
             let mut symptoms = Anomalies::new(self.subject, &other, part, self.stop)
-                .filter_map(|verdict| Symptom::of(&other.history, &verdict));
+                .filter_map(|verdict| FailureKind::of(&other.history, &verdict));
             if symptoms.any(|it| it.covers(self.symptom)) {
                 return Some(true);
             }

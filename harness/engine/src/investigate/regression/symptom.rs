@@ -25,7 +25,7 @@ const AROUND_GROUP: (&str, &str) = ("in ", " group ");
 const WORDS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Symptom {
+pub struct FailureKind {
     pub property: String,
     /// Empty if the property fails in only one way.
     pub detail: String,
@@ -69,7 +69,7 @@ pub(crate) fn as_stored(property: &str) -> String {
     Vec::from_iter(property.split_whitespace()).join(" ")
 }
 
-impl Symptom {
+impl FailureKind {
     /// Returns the symptom that the report on a run would show, if the run fails.
     pub fn of_run(run: &Outcomes) -> Option<Self> {
         let mut parts = parts(&run.verdict).iter();
@@ -167,7 +167,7 @@ impl Symptom {
     }
 }
 
-impl fmt::Display for Symptom {
+impl fmt::Display for FailureKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let separator = if self.detail.is_empty() { "" } else { ": " };
         write!(f, "{}{separator}{}", self.property, self.detail)

@@ -178,7 +178,7 @@ fn an_accepted_failure_hides_no_other_in_the_same_run() {
     );
     let accepted = &[Regression {
         id: "a".to_owned(),
-        symptom: Symptom::of_run(&register.run(0, false, &|| false)).unwrap(),
+        symptom: FailureKind::of_run(&register.run(0, false, &|| false)).unwrap(),
         ..Regression::default()
     }];
     let run = |subject: &dyn Subject| {
@@ -197,7 +197,7 @@ fn an_accepted_failure_hides_no_other_in_the_same_run() {
         .extend([("write", Kind::Fail, 3), ("read", Kind::Ok, 3)]);
     let both = run(&register);
     assert_eq!(
-        Symptom::of_run(&both).unwrap().detail,
+        FailureKind::of_run(&both).unwrap().detail,
         "failed write took effect"
     );
     assert!(known_in(&both).eq(["a"]));

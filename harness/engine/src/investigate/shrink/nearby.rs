@@ -13,13 +13,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::{History, NodeId, Outcome};
 
-use self::variants::{variant, with_later_read};
+use self::variants::{variant, with_later_read, with_longest_outage};
 use super::cuts::renamings;
 use super::pace::{Pace, longest_outage_us};
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
 use crate::judge::Outcomes;
-use crate::judge::evidence::{Evidence, Omission};
+use crate::judge::evidence::{Evidence, Limit};
 use crate::plan::nemesis::MemberChange;
 use crate::plan::script::Script;
 use crate::run::coverage::{Operations, TRIES};
@@ -152,10 +152,11 @@ impl Search<'_> {
 
     /// Returns the number of its first attempt. Those of the stored script come first.
     fn first_attempt(&self) -> usize {
-        usize::from(self.is_fitted) * (self.allowance.runs + 1)
+        usize::from(self.is_fitted) * (self.allowance.runs + 2)
     }
 
-    /// Returns a numbered variant. The number after the last is that of the first script with a later read.
+    /// Returns a numbered variant. The two numbers after the last are those of the first script with a later read, and
+    /// with its longest outage.
     fn variant(&self, number: usize) -> (Script, Attempt) {
         let declarations = self.subject.declarations();
         let script = &self.scripts[number % self.scripts.len()];
@@ -172,6 +173,9 @@ impl Search<'_> {
 
         let (script, mut attempt) = if number == self.allowance.runs {
             with_later_read(&self.scripts[0], declarations, number)
+        } else if number > self.allowance.runs {
+            let (script, attempt) = variant(0);
+            (self.with_longest_outage().unwrap_or(script), attempt)
         } else if number < self.renamed() {
             variant(number / self.scripts.len())
         } else {
@@ -179,6 +183,10 @@ impl Search<'_> {
         };
         attempt.number = self.first_attempt() + number;
         (script, attempt)
+    }
+
+    fn with_longest_outage(&self) -> Option<Script> {
+        with_longest_outage(&self.scripts[0], self.allowance.outage_max_us)
     }
 
     /// Runs a variant, and returns the run if it fails.
@@ -293,7 +301,15 @@ impl Search<'_> {
     }
 
     /// Keeps the run that decides, and returns the result.
-    fn finish(self, stop: &dyn Fn() -> bool) -> Nearby {
+    fn finish(mut self, stop: &dyn Fn() -> bool) -> Nearby {
+        let is_searched = self.allowance.runs > 1 && self.subject.has_real_programs();
+        let seems_fixed = self.found.is_none() && matches!(self.state(), State::Passes { .. });
+        if is_searched && seems_fixed && self.with_longest_outage().is_some() {
+            self.found = self.trial(self.allowance.runs + 1, stop);
+            // It is no nearby run, and only adds its outage to a pass.
+            self.seen().valid.remove(&(self.allowance.runs + 1));
+        }
+
         let seed = self.original.seed;
         let number = match &self.found {
             Some((attempt, _)) => attempt.number - self.first_attempt(),
@@ -425,18 +441,13 @@ impl Seen {
                 .flat_map(|it| &it.holds)
                 .map(|hold| hold.point),
         );
-        if evidence.omissions.contains(&Omission::KnownFailureEndedRun) {
+        if evidence.has_limit(&Limit::KnownFailureEndedRun) {
             let why = "an accepted failure ends its run early".to_owned();
             self.reasons.insert((number, why));
-            self.evidence.omit(Omission::KnownFailureEndedRun);
+            self.evidence.omit(Limit::KnownFailureEndedRun);
         } else if run.verdict.answer() == Answer::Valid {
             // A variant may miss an aimed fault or a final read. `has_trigger_of` and `unrecovered_node` judge those.
-            evidence.omissions.retain(|it| {
-                !matches!(
-                    it,
-                    Omission::ScheduleIncomplete { .. } | Omission::FinalOperationFailed { .. }
-                )
-            });
+            evidence.excuse_early_end();
             self.evidence.add(&evidence);
             self.checks.add(run, &evidence);
             self.valid.insert(number);

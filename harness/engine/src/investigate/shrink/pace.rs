@@ -168,7 +168,7 @@ fn with_margin(time_us: u64) -> u64 {
 }
 
 /// Returns the events of a crash, a pause or a partition.
-fn outage_events(part: &Part) -> &[(u64, usize, Fault)] {
+pub(super) fn outage_events(part: &Part) -> &[(u64, usize, Fault)] {
     match part {
         Part::Fault(events, _) if events[0].2.kind().outage.is_some() => events,
         _ => &[],

@@ -9,7 +9,7 @@ use tracing::debug;
 use tribunal_checkers::Answer;
 use tribunal_checkers::transactions::level::Isolation;
 
-use crate::investigate::regression::Symptom;
+use crate::investigate::regression::FailureKind;
 use crate::judge::anomaly::Anomaly;
 use crate::judge::{Outcomes, broken_isolation};
 use crate::plan::script::Script;
@@ -123,7 +123,7 @@ impl Trials<'_> {
     pub(crate) fn violates_the_same(&self, run: &Outcomes) -> bool {
         if self.subject.has_real_programs() {
             // Without the update that overwrote it, a write that looked stale may turn out to be lost.
-            let symptoms = Symptom::of_run(run).zip(Symptom::of_run(self.original));
+            let symptoms = FailureKind::of_run(run).zip(FailureKind::of_run(self.original));
             return symptoms.is_some_and(|(it, original)| it.is_at_least(&original));
         }
         run.verdict.answer() == Answer::Invalid && run.violated == self.original.violated

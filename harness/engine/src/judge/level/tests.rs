@@ -3,7 +3,7 @@
 use tribunal_histories::{EventRecord, Process};
 
 use super::*;
-use crate::investigate::regression::Symptom;
+use crate::investigate::regression::FailureKind;
 use crate::judge::Outcomes;
 
 /// Builds a history from steps such as `write 1`, `write 2 fail` and `read 1 n2`, which is a settled read. One client
@@ -53,7 +53,7 @@ fn judged(level: &str, steps: &str) -> Outcomes {
 
 fn symptom(level: &str, steps: &str) -> String {
     let run = judged(level, steps);
-    Symptom::of_run(&run).map_or(run.verdict.answer().name().to_owned(), |it| it.detail)
+    FailureKind::of_run(&run).map_or(run.verdict.answer().name().to_owned(), |it| it.detail)
 }
 
 #[test]

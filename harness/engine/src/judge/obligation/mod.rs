@@ -13,6 +13,9 @@
 //! so a layer that reports nothing cannot cause a pass. The [ledger](crate::conclude::ledger) does the counting,
 //! and `table.rs` has all kinds.
 
+mod limit;
+mod omission;
+mod symptom;
 mod table;
 mod text;
 
@@ -22,7 +25,10 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::SkippedCheck;
 use tribunal_histories::SortedMap;
 
-pub use self::table::{Obligation, Omission};
+pub use self::limit::Limit;
+pub use self::omission::Omission;
+pub use self::symptom::{Harmless, Symptom};
+pub use self::table::Obligation;
 use crate::run::coverage::{Operations, Topic};
 
 /// The runs that must meet a row of the table.
@@ -78,19 +84,6 @@ impl EventSource {
             (Self::Latest | Self::Dump, None) => Scope::EveryRun,
             _ => Scope::SomeRun,
         }
-    }
-}
-
-impl Omission {
-    /// Returns whether one of the two can stand for both in a report.
-    pub fn is_like(&self, other: &Self) -> bool {
-        if matches!(
-            self,
-            Self::CrashNotDumped { .. } | Self::RequestsUnsupported { .. }
-        ) {
-            return self == other;
-        }
-        discriminant(self) == discriminant(other) && self.topic() == other.topic()
     }
 }
 

@@ -12,6 +12,8 @@ use crate::plan::generator::Call;
 /// The sizes that are tried: above a disk sector, a page, a 16-bit length, and a socket's receive and send buffers.
 pub const SIZES: [u64; 5] = [600, 6_000, 80_000, 300_000, 2_600_000];
 
+const DAMAGED: &str = ", damaged";
+
 /// Returns the short form of a number with this many bytes of padding.
 pub fn padded(number: i64, bytes: u64) -> Value {
     Value::text(&format!("{number}+{bytes}B"))
@@ -76,6 +78,15 @@ pub fn is_expanded(value: &Value) -> bool {
     matches!(value, Value::Text(text) if split(text).is_some())
 }
 
+/// Returns whether a result has the short form of a large value whose padding was cut or changed.
+pub fn is_damaged(value: &Value) -> bool {
+    match value {
+        Value::Text(text) => text.ends_with(DAMAGED),
+        Value::List(items) => items.iter().any(is_damaged),
+        _ => false,
+    }
+}
+
 /// Replaces the large values in a result by their short forms.
 pub fn shorten(value: &Value) -> Value {
     map_texts(value, |text| {
@@ -83,7 +94,7 @@ pub fn shorten(value: &Value) -> Value {
         Some(if rest == padding(number, rest.len()) {
             padded(number, rest.len() as u64)
         } else {
-            Value::text(&format!("{number}+{}B, damaged", rest.len()))
+            Value::text(&format!("{number}+{}B{DAMAGED}", rest.len()))
         })
     })
 }

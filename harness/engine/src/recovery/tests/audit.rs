@@ -367,6 +367,7 @@ impl Recoverable for Cluster<'_> {
                 kind,
                 value,
                 is_timeout,
+                has_reply: Some(!is_timeout),
                 at_us: self.store.now_us,
                 faults: self.faults,
             };
@@ -384,6 +385,15 @@ impl Recoverable for Cluster<'_> {
             .flatten();
         self.store
             .set_away(away.map(|it| self.named(*it)).collect());
+    }
+
+    fn restart_all(&mut self) -> bool {
+        self.store.restart();
+        true
+    }
+
+    fn timeouts_us(&mut self, _: u64) -> Vec<u64> {
+        self.store.timeouts_us()
     }
 
     fn replicas(&mut self) -> Vec<ReplicaPosition> {

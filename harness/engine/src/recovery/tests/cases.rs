@@ -31,6 +31,9 @@ fn apply(audit: &mut Audit, word: &str) {
         "closes" => habits.closes_s = number,
         "workers" => habits.workers = number as usize,
         "locks" => habits.locks_s = number,
+        "sleeps" => habits.sleeps = true,
+        "BuffersLeak" => audit.mistake = Some(Mistake::BuffersLeak),
+        "QueueFills" => audit.mistake = Some(Mistake::QueueFills),
         "orders" => audit.orders = Some(ORDERS),
         "refusable" => {
             audit.orders = Some(Orders {
@@ -95,6 +98,8 @@ fn roles_may_move_between_nodes() {
 fn each_node_key_and_kind_must_work_again() {
     audits(
         "valid   kill=3 forward loading=140
+         valid   kill=3 forward loading=170 sleeps
+         invalid kill=3 forward loading=900 sleeps
          invalid kill=3 forward loading=170 => {n3} completed no `read` (loading)
          invalid kill=3 forward NodeRefusesWrites => {n3} completed no `write`
          invalid kill=3 forward NodeLosesKey => {n3} completed no update of key y
@@ -156,7 +161,7 @@ fn replicas_workers_and_locks_must_go_on() {
          valid   kill=3 orders workers=1 => one worker takes jobs
          invalid kill=3 orders workers=3 WorkerStuck => {n3} finished no job
          valid   kill=1 locks=9999 => `turn` is taken regularly
-         valid   kill=1 kill=2 kill=3 locks=14 => nobody took
+         unknown kill=1 kill=2 kill=3 locks=14 => nobody took
          invalid kill=1 locks=9999 LockLeaks => did not take `turn`",
     );
 }
@@ -168,8 +173,23 @@ fn without_a_copy_the_beginning_of_the_run_is_the_baseline() {
          valid   real-time kill=3 forward
          unknown real-time kill=3 forward NodeRefuses => {n3} completed no
          unknown real-time kill=1 voters=1 orders stock=20
-         valid   real-time voters=1 orders stock=5 => (sold out)
+         unknown real-time voters=1 orders stock=5 => (sold out)
+         valid   real-time voters=1 refusable=1 stock=5 => (sold out)
          valid   real-time kill=3 fixed-primary
          unknown real-time kill=3 fixed-primary tolerates=1",
+    );
+}
+
+#[test]
+fn service_must_be_sustained() {
+    audits(
+        "unknown kill=1 voters=1 ReadsFail => `read` succeeded at n1 (internal error), far fewer than
+         unknown kill=3 forward ReadsFail => far fewer than
+         unknown real-time kill=1 voters=1 ReadsFail => far fewer than
+         valid   kill=3 forward busy=30
+         invalid kill=3 tolerates=1 QueueFills => completed no update without {n1} (queue full)
+         valid   kill=3 QueueFills => no write within
+         unknown kill=1 voters=1 orders BuffersLeak => as after a leak
+         valid   kill=1 voters=1 refusable=1 BuffersLeak",
     );
 }

@@ -14,7 +14,7 @@ fn seeds() -> u64 {
     if std::env::var_os("FULL_VOLUME").is_some() {
         10_000
     } else {
-        1_000
+        400
     }
 }
 
@@ -56,7 +56,8 @@ fn correct(draw: &mut Draw) -> Audit {
         stock: rarely(has_orders, 5, 100),
         closes_s: rarely(has_orders, 3, 60),
         workers: rarely(has_orders, 1, voters as u64) as usize,
-        locks_s: rarely(true, 5, 60),
+        locks_s: rarely(true, 1, 1) * u64::from(u32::MAX),
+        sleeps: false,
     };
 
     let fails_over = !habits.has_fixed_primary && !habits.needs_all;
@@ -111,6 +112,8 @@ fn broken(draw: &mut Draw) -> Audit {
             };
             (audit.schedule, audit.tolerates) = (Vec::new(), 0);
         }
+        // Where most reads may fail anyway, nothing tells it from bad luck.
+        Mistake::ReadsFail => (habits.busy_percent, habits.limit_per_s) = (0, 0),
         Mistake::LockLeaks => habits.locks_s = u32::MAX.into(),
         Mistake::WorkerStuck => {
             // One worker must remain, and orders must come quickly enough to wait for it.

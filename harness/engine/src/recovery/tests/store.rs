@@ -52,6 +52,8 @@ pub(super) struct Habits {
     /// The number of updates, and the age, after which it refuses further ones.
     pub(super) stock: u64,
     pub(super) closes_s: u64,
+    /// It sleeps while it loads, so that its timeout can be seen.
+    pub(super) sleeps: bool,
     /// The first nodes finish a job for each update.
     pub(super) workers: usize,
     /// The age until which the leader keeps taking a lock.
@@ -74,10 +76,15 @@ pub(super) enum Mistake {
     KeyLocked,
     CasRefused,
     LockLeaks,
+    /// Nine of ten reads fail.
+    ReadsFail,
+    /// These need no outage to end. Updates are refused after 20, or once 40 wait for an absent node.
+    BuffersLeak,
+    QueueFills,
 }
 
 impl Mistake {
-    pub(super) const ALL: [Self; 13] = [
+    pub(super) const ALL: [Self; 14] = [
         Self::NodeHangs,
         Self::NodeRefuses,
         Self::NodeRefusesWrites,
@@ -91,6 +98,7 @@ impl Mistake {
         Self::KeyLocked,
         Self::CasRefused,
         Self::LockLeaks,
+        Self::ReadsFail,
     ];
 }
 
@@ -114,6 +122,9 @@ pub(super) struct Store {
     changed_us: u64,
     values: BTreeMap<Value, Value>,
     pub(super) updates: u64,
+    /// The updates before the last restart of all nodes, and all reads.
+    restarted_at: u64,
+    reads: u64,
     /// The current second, and the operations in it.
     window: (u64, u64),
     pub(super) jobs: Vec<Job>,
@@ -140,6 +151,8 @@ impl Store {
             changed_us: 0,
             values: BTreeMap::new(),
             updates: 0,
+            restarted_at: 0,
+            reads: 0,
             window: (0, 0),
             jobs: Vec::new(),
             holds: Vec::new(),
@@ -163,6 +176,17 @@ impl Store {
             node.ready_us = self.now_us + self.habits.loading_s * SECOND;
         }
         self.elect();
+    }
+
+    pub(super) fn restart(&mut self) {
+        self.restarted_at = self.updates;
+    }
+
+    pub(super) fn timeouts_us(&self) -> Vec<u64> {
+        let sleeping = self.nodes.iter().filter(|_| self.habits.sleeps);
+        sleeping
+            .filter_map(|it| it.ready_us.checked_sub(self.now_us))
+            .collect()
     }
 
     pub(super) fn advance(&mut self, duration_us: u64) {
@@ -293,6 +317,7 @@ impl Store {
             is_applied: true,
             entry: (0, it.applied),
             time: 0,
+            repeats: 0,
         })
     }
 
@@ -340,6 +365,19 @@ impl Store {
                 "differs",
             ),
             (stock > 0 && self.updates >= stock, "sold out"),
+            (
+                self.mistake == Some(Mistake::BuffersLeak)
+                    && self.updates >= self.restarted_at + 20,
+                "sold out",
+            ),
+            (
+                self.mistake == Some(Mistake::QueueFills)
+                    && self
+                        .away
+                        .iter()
+                        .any(|it| self.updates > self.nodes[it.index()].applied + 40),
+                "queue full",
+            ),
             (closes_s > 0 && self.now_us >= closes_s * SECOND, "closed"),
         ];
         objections.into_iter().find(|it| it.0).map(|it| it.1)
@@ -364,6 +402,9 @@ impl Store {
         let objection = self
             .objection_of_role(node, is_read)
             .or_else(|| self.is_overloaded().then_some("busy"));
+        self.reads += u64::from(is_read && objection.is_none());
+        let is_unlucky = is_read && self.has(Mistake::ReadsFail) && !self.reads.is_multiple_of(10);
+        let objection = objection.or(is_unlucky.then_some("internal error"));
         if let Some(error) = objection.or(self
             .objection_to_update(node, effect, &call.key)
             .filter(|_| !is_read))

@@ -188,7 +188,8 @@ impl<'a, T: Target> Deepening<'a, T> {
             None if attempt.explored.counterexample.is_none() => {
                 self.open.raise(series, is_read, timers)
             }
-            Some(Cut::Unjudged) => self.open.raise(series, false, timers),
+            // More timeouts do not help clients that only write.
+            Some(Cut::Unjudged) => self.open.raise(series, is_read && reached.write, timers),
             Some(_) if stop == Stop::Turn => Some(series),
             Some(Cut::States | Cut::Depth(_) | Cut::Endless(_)) => None,
             _ => {

@@ -6,7 +6,7 @@ use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::LIVENESS;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command;
@@ -140,7 +140,7 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
     let needs_time = trace.end.violated == LIVENESS && !is_audit(trace);
     let mut doubts = Vec::new();
     if needs_time {
-        doubts.push(Doubt::Omitted(Omission::LivenessNotReplayed));
+        doubts.push(Limit::LivenessNotReplayed.into());
     } else if trace.end.verdict == Answer::Unknown.name() && verdict.answer() == Answer::Valid {
         let why = "the steps show no violation, but the recorded run had no verdict";
         doubts.push(Doubt::Incomplete(why.to_owned()));

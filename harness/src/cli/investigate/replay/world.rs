@@ -6,7 +6,7 @@ use tribunal_audit::timeline;
 use tribunal_audit::world::{self, JudgedRun, Likeness};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::fingerprint;
-use tribunal_engine::investigate::regression::{Symptom, file};
+use tribunal_engine::investigate::regression::{FailureKind, file};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::run::events::Timeline;
@@ -94,7 +94,7 @@ fn compared(folder: &Path, run: &Outcomes) -> Option<String> {
         .ok()?
         .pop()?
         .symptom;
-    Some(if recorded.matches(&Symptom::of_run(run)?) {
+    Some(if recorded.matches(&FailureKind::of_run(run)?) {
         "the same symptom as before".to_owned()
     } else {
         format!("another failure (before: {recorded})")

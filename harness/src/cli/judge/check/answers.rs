@@ -16,9 +16,10 @@ const SINGLY_MAX: usize = 8;
 /// The most entries that describe an option in a refusal.
 const DIFFERENCES_MAX: usize = 6;
 
-/// Returns whether reads of nil say nothing only because there is an initial value.
+/// Returns whether reads of nil say nothing only because there is an initial value. Knossos's own histories, in EDN,
+/// are known to mean that.
 pub(super) fn discards_nil_reads(request: &CheckRequest, origin: Format) -> bool {
-    request.nil_read.is_none() && !request.initial().is_nil() && !origin.is_from_jepsen()
+    request.nil_read.is_none() && !request.initial().is_nil() && origin != Format::Edn
 }
 
 /// Returns the request in which a read of nil has found nothing.

@@ -153,7 +153,7 @@ pub(crate) struct Args {
     pub(super) equal_times: EqualTimes,
 
     /// Whether a read of nil means that the object was absent, or says nothing [default: absent; unconstrained with
-    /// --initial, and for Knossos registers in Jepsen's EDN and JSON]
+    /// --initial]
     #[arg(long, value_name = "absent|unconstrained")]
     #[arg(value_parser = named(NIL_READS), help_heading = READING)]
     pub(super) nil_read: Option<NilRead>,

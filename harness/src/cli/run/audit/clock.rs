@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_audit::Time;
 use tribunal_audit::world::can_run_worlds;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 
 /// A [`Time`], with the reason if it is real.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,10 +33,10 @@ impl Clock {
     }
 
     /// Returns the omission if time is real although the user has not asked for that.
-    pub(super) fn fallback(&self) -> Option<Omission> {
+    pub(super) fn fallback(&self) -> Option<Limit> {
         match self {
             Self::Real(why) if *self != Self::real_as_asked() => {
-                Some(Omission::RealTime { why: why.clone() })
+                Some(Limit::RealTime { why: why.clone() })
             }
             _ => None,
         }

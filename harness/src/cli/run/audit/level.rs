@@ -1,6 +1,6 @@
 //! Decides which level each workload of an audit checks.
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::workload::Entry;
@@ -14,7 +14,7 @@ pub(super) fn checked(
     level: Option<&Promise>,
     workload: &Entry,
     all: &[&Entry],
-    omissions: &mut Vec<Omission>,
+    omissions: &mut Vec<Limit>,
 ) -> Result<Option<Promise>, Failure> {
     let Some(level) = level else {
         return Ok(None);
@@ -28,7 +28,7 @@ pub(super) fn checked(
         }
 
         let option = "--level".to_owned();
-        omissions.push(Omission::OptionUnused { option, why });
+        omissions.push(Limit::OptionUnused { option, why });
         Ok(None)
     })
 }

@@ -131,7 +131,8 @@ mod tests {
     #[test]
     fn each_version_of_a_world_has_its_plan() {
         for (version, subject, parameter, seconds, rate) in [
-            ("unversioned", "own", ["strict", "no"], 3, 50.0),
+            ("1", "own", ["strict", "no"], 2, 15.0),
+            ("2", "own", ["strict", "no"], 2, 15.0),
             ("3", "store", ["keep", "no"], 2, 15.0),
             ("4", "store", ["keep", "no"], 2, 15.0),
             ("5", "store", ["keep", "no"], 2, 15.0),

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
-use tribunal_engine::conclude::{Conclusion, Decision, Doubt, Findings};
+use tribunal_engine::conclude::{Caveat, Conclusion, Decision, Doubt, Findings};
 use tribunal_engine::judge::evidence::{Evidence, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::run::coverage::Topic;
@@ -19,7 +19,7 @@ pub(super) struct Limits {
     pub(super) evidence: Evidence,
     /// The doubts that prevent a pass, with one example of each kind.
     pub(super) doubts: Vec<Doubt>,
-    pub(super) tolerated: Vec<Doubt>,
+    pub(super) caveats: Vec<Caveat>,
     /// The other things that some setting has not tested.
     pub(super) untested: SortedSet<String>,
     /// The faults that each setting has left out.
@@ -33,16 +33,19 @@ pub(super) fn field<T: DeserializeOwned + Default>(conclusion: &Json, name: &str
 
 impl Limits {
     pub(super) fn add_decision(&mut self, decision: Decision) {
-        for (all, mut new) in [
-            (&mut self.doubts, decision.doubts),
-            (&mut self.tolerated, decision.tolerated),
-        ] {
-            new.retain(|doubt| {
-                !all.iter()
-                    .any(|known| known == doubt || known.is_like(doubt))
-            });
-            all.append(&mut new);
-        }
+        let is_like = |known: &Doubt, new: &Doubt| known == new || known.is_like(new);
+        let mut doubts = decision.doubts().to_vec();
+        doubts.retain(|new| !self.doubts.iter().any(|known| is_like(known, new)));
+        self.doubts.append(&mut doubts);
+
+        let mut caveats = decision.caveats;
+        caveats.retain(|new| {
+            !self
+                .caveats
+                .iter()
+                .any(|known| is_like(&known.into(), &new.into()))
+        });
+        self.caveats.append(&mut caveats);
     }
 
     /// Adds the conclusion on all seeds of a setting.

@@ -6,10 +6,10 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Decision, Doubt, Findings};
+use tribunal_engine::conclude::{Caveat, Decision, Doubt, Findings};
 use tribunal_engine::driver::Subtotal;
 use tribunal_engine::investigate::regression::Standing;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::command::{of_trace, program};
 use tribunal_engine::util::quantity::counted;
@@ -181,15 +181,14 @@ impl Merged {
             }
 
             let mut conclusion = Subtotal::conclude(parts);
-            let doubts = &mut conclusion.decision.doubts;
-            doubts.retain(|doubt| match doubt {
+            conclusion.decision.retain_doubts(|doubt| match doubt {
                 // A missing shard may still meet it.
                 Doubt::Unmet(_) => self.missing.is_empty(),
                 Doubt::Nondeterministic(_) => !self.is_nondeterministic,
                 _ => true,
             });
             if conclusion.answer() == Answer::Unknown {
-                let doubts = &conclusion.decision.doubts;
+                let doubts = &conclusion.decision.doubts();
                 self.unknown.extend(doubts.first().map(reason));
                 self.has_unknown_setting = true;
             }
@@ -202,8 +201,8 @@ impl Merged {
         if builds.iter().all(|(_, build)| build.is_none()) {
             if !builds.is_empty() {
                 self.limits
-                    .tolerated
-                    .push(Doubt::Omitted(Omission::BuildNotRecorded));
+                    .caveats
+                    .push(Caveat::Limit(Limit::BuildNotRecorded));
             }
             return Ok(());
         }
@@ -242,7 +241,7 @@ impl Merged {
             let decision = Findings::of_checks(self.shards)
                 .doubting(doubts)
                 .decide(&args.accept_untested);
-            self.unknown.extend(decision.doubts.iter().map(reason));
+            self.unknown.extend(decision.doubts().iter().map(reason));
             self.limits.add_decision(decision);
         }
         Ok(())
@@ -390,7 +389,7 @@ impl Merged {
 
         // What one setting accepts does not excuse another.
         let mut decision = findings.doubting(doubts).decide(&[]);
-        decision.tolerated.extend_from_slice(&self.limits.tolerated);
+        decision.caveats.extend_from_slice(&self.limits.caveats);
         decision
     }
 

@@ -222,16 +222,14 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             quiet,
         } => {
             let (_, merged) = read(directory)?;
+            let detail = if *quiet {
+                Detail::Quiet
+            } else {
+                Detail::Normal
+            };
             match message_format {
                 MessageFormat::Json => print(&merged.json()),
-                MessageFormat::Human => print_report(
-                    &merged.report(directory),
-                    if *quiet {
-                        Detail::Quiet
-                    } else {
-                        Detail::Normal
-                    },
-                ),
+                MessageFormat::Human => print_report(&merged.report(directory), detail),
             }
             Ok(Exit::Valid)
         }

@@ -44,7 +44,7 @@ mod tests {
         assert_eq!(listed(&some), "3-4,17-19");
         assert_eq!(
             numbers("a").unwrap_err(),
-            "`a` is not a shard number or a range such as 17-19"
+            "`a` is not a shard number below 100000 or a range such as 17-19"
         );
     }
 }

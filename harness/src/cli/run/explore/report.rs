@@ -206,7 +206,9 @@ impl<'a> Reporter<'a> {
 pub(super) fn why_incomplete(cut: &Cut) -> String {
     let advice = match cut {
         Cut::Stopped(why) => return why.clone(),
-        Cut::Unjudged => "; add a client (--client) or timers (--timeouts), and keep properties on",
+        Cut::Unjudged => {
+            "; add a client that writes and reads (--client) or timers (--timeouts), and keep properties on"
+        }
         Cut::Unanswered(_) => "; allow more timeouts (--timeouts) or retries (--resends)",
         Cut::States => " (--max-states)",
         Cut::Depth(_) => " (--max-depth)",

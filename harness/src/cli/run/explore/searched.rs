@@ -7,7 +7,7 @@ use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::conclude::{Decision, Doubt, Findings};
 use tribunal_engine::judge::LINEARIZABILITY;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::util::command::quoted;
 use tribunal_exploration::{Asked, Cut, Exploration, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
@@ -242,9 +242,8 @@ impl Args {
             .filter(is_missing)
             .map(|info| labelled(info.name, info.id))
             .collect();
-        (!properties.is_empty()).then_some(Doubt::Omitted(Omission::PropertiesNotExercised {
-            properties,
-        }))
+        (!properties.is_empty())
+            .then_some(Doubt::from(Limit::PropertiesNotExercised { properties }))
     }
 }
 

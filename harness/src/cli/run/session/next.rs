@@ -42,13 +42,13 @@ pub(super) fn with_longer_runs(
     let seconds = command
         .value(TIME_LIMIT)
         .and_then(|it| it.parse::<f64>().ok());
-    let is_too_short = conclusion.decision.doubts.iter().any(|doubt| {
+    let is_too_short = conclusion.decision.doubts().iter().any(|doubt| {
         matches!(doubt, Doubt::Unmet(unmet)
             if matches!(unmet.obligation(), Obligation::Fault { .. } | Obligation::Progress { .. } | Obligation::Node { .. }))
     });
 
     let is_undecided = |doubt: &Doubt| matches!(doubt, Doubt::Undecided { .. });
-    if conclusion.decision.doubts.iter().any(is_undecided) {
+    if conclusion.decision.doubts().iter().any(is_undecided) {
         command.remove(MAX_EVENTS);
     }
 

@@ -90,7 +90,20 @@ pub(crate) struct Row {
 
 impl Row {
     /// Measures a case and judges it. `ended` is called after every trial.
+    ///
+    /// The tolerances come from the sample, so a small one proves no deviation. A larger one decides then.
     pub(crate) fn of(case: Case, bugs: Bugs, trials: Trials, ended: impl FnMut() + Send) -> Self {
+        let (row, count) = (
+            Self::of_sample(case, bugs, trials, ended),
+            default_trials(case).min(CONFIRMING_TRIALS),
+        );
+        if trials.count < count && matches!(row.judged, Judged::Outside { .. }) {
+            return Self::of_sample(case, bugs, Trials { count, ..trials }, || {});
+        }
+        row
+    }
+
+    fn of_sample(case: Case, bugs: Bugs, trials: Trials, ended: impl FnMut() + Send) -> Self {
         let outcomes = measure(case, bugs, trials, ended);
         let measured = Measurement::of(case.nodes(), &outcomes);
         let (expected, mut judged) = match compare(case, &measured, &outcomes) {
@@ -144,6 +157,9 @@ impl fmt::Display for Row {
         )
     }
 }
+
+/// The number of trials from which a sample has a reliable variance.
+const CONFIRMING_TRIALS: u64 = 500;
 
 pub(crate) const HEADING: &str = "spread by               nodes  trials   rounds  p99   residue  P(all)  contacts  messages  \
                                expected";

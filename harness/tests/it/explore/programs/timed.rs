@@ -96,7 +96,7 @@ fn a_pass_with_open_bounds_names_its_second_leader() {
 #[needs(python3, ptrace)]
 #[test]
 fn a_program_that_elects_must_fail_over() {
-    let flags = "-w lin-kv --client 'write x 1' --grain exchanges --max-states 40";
+    let flags = "-w lin-kv --client 'write x 1; read x' --grain exchanges --max-states 80";
     explore(&place(), flags, "elected no-failover prints")
         .with(2)
         .says("no second leader")
@@ -156,7 +156,7 @@ fn frequent_pings_do_not_hide_a_rare_timer() {
 fn a_delayed_vote_counts_and_a_lost_one_does_not() {
     for (verb, code) in [("delay", 0), ("break", 2)] {
         let flags = format!(
-            "-w lin-kv --nodes 2 --actors 1 --client 'write x 1' --timeouts 0 --begin '{verb} 1' --begin 'fire n0' --begin release"
+            "-w lin-kv --nodes 2 --actors 1 --client 'write x 1; read x' --timeouts 0 --begin '{verb} 1' --begin 'fire n0' --begin release"
         );
         explore(&place(), &flags, "elected").with(code);
     }
@@ -167,7 +167,7 @@ fn a_delayed_vote_counts_and_a_lost_one_does_not() {
 fn a_slow_start_is_no_election() {
     explore(
         &place(),
-        "-w lin-kv --client 'write x 1' --max-states 10",
+        "-w lin-kv --client 'write x 1; read x' --max-states 20",
         "warming prints",
     )
     .with(0);

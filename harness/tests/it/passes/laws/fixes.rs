@@ -72,7 +72,7 @@ fn a_weaker_level_does_not_fix_a_kept_failure() {
     let place = store("");
     let (nodes, _) = SUBJECT.split_once("[operation.read]").unwrap();
     let client = r#"[client]
-command = ["sed", "-u", 's/"f":"txn"/"type":"ok"/']"#;
+command = ["sed", "-u", 's/"f":"txn"/"type":"ok"/; /"r"/s/"ok"/"fail"/']"#;
     place.write("store.toml", format!("{nodes}{client}"));
     place.write(
         "tribunal-regressions.txt",

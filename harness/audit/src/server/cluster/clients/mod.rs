@@ -222,6 +222,7 @@ impl Clients {
             kind,
             value: value.clone(),
             is_timeout,
+            has_reply: self.threads[thread].has_reply.take(),
             at_us: run.now_us(),
             faults,
         };

@@ -121,19 +121,7 @@ impl Clients {
             None => Err("no request was pending".to_owned()),
         };
         match ended {
-            Ok((kind, value)) => {
-                self.threads[thread].has_answered = true;
-                self.silent_exits = None;
-                if kind != Kind::Ok
-                    && let Some((Value::Text(text), detail)) = codec::error_detail(&line)
-                {
-                    run.error_details.insert(&text, detail);
-                }
-                if kind == Kind::Info {
-                    self.replace_client(run, thread, &line);
-                }
-                Some(self.complete(run, nodes, thread, kind, value))
-            }
+            Ok((kind, value)) => Some(self.accept_reply(run, nodes, thread, &line, (kind, value))),
             Err(why) if has_built_in_client(run) => {
                 self.reject_result(run, nodes, thread, &call?, &line, &why)
             }
@@ -153,6 +141,37 @@ impl Clients {
                 None
             }
         }
+    }
+
+    /// Ends the operation on a thread with the outcome in a line.
+    fn accept_reply(
+        &mut self,
+        run: &mut RunContext,
+        nodes: &mut Nodes,
+        thread: usize,
+        line: &str,
+        (kind, value): (Kind, Value),
+    ) -> Completion {
+        self.threads[thread].has_answered = true;
+        self.silent_exits = None;
+        if kind != Kind::Ok
+            && let Some((Value::Text(text), detail)) = codec::error_detail(line)
+        {
+            run.error_details.insert(&text, detail);
+        }
+        if kind != Kind::Ok {
+            // The client for `[operation]` has a detail for every reply.
+            let default = run.plan.uses_operation_tables().then_some(false);
+            self.threads[thread].has_reply = codec::has_reply(line).or(default);
+        }
+        if kind == Kind::Info {
+            self.replace_client(run, thread, line);
+        }
+        let completion = self.complete(run, nodes, thread, kind, value);
+        if let Some((remark, end)) = codec::remark(line).zip(run.log.events().last()) {
+            run.error_details.add_remark(end, remark);
+        }
+        completion
     }
 
     /// Ends the run, because the built-in client has got a result of the wrong shape.

@@ -257,6 +257,7 @@ mod tests {
                 },
                 value: Value::text(error),
                 is_timeout: false,
+                has_reply: None,
                 at_us: 0,
                 faults: 0,
             };

@@ -43,6 +43,8 @@ pub(crate) struct ClientThread {
     pub(crate) ended_nodes_at_call: u64,
     /// True if the audit has stopped waiting for it.
     pub(crate) has_timed_out: bool,
+    /// Whether the node has replied to its operation, if the client has said that.
+    pub(crate) has_reply: Option<bool>,
     /// The request for that operation, while the client repeats an earlier one for a self-test.
     pub(crate) postponed: Option<String>,
     /// The last time at which the client was known not to have taken its operation. `None` once the beginning of the

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::{Evidence, Limit};
 use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, ServerFault, Target};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
@@ -36,7 +36,7 @@ impl Faults {
                 && NodeId::all(run.plan.nodes).all(|node| named.contains(&node))
         };
         if run.plan.schedule.iter().any(isolates_all) {
-            return run.evidence.omit(Omission::PartitionOfAll);
+            return run.evidence.omit(Limit::PartitionOfAll);
         }
 
         let count = |faults: &[(u64, Fault)]| faults.iter().filter(|it| !it.1.is_end()).count();
@@ -52,7 +52,7 @@ impl Faults {
         let injected = count(run.log.injected());
         if injected < planned && !self.tolerance.has_skipped && run.failure.is_none() {
             run.evidence
-                .omit(Omission::ScheduleIncomplete { injected, planned });
+                .omit(Limit::ScheduleIncomplete { injected, planned });
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::plan::nemesis::{CorruptionKind, Fault, MemberChange, Selection, ServerFault};
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -41,7 +41,7 @@ impl Tolerance {
         if reduced.as_ref().map(Fault::nodes) != Some(fault.nodes()) {
             self.has_skipped = true;
             let fault = fault.to_string();
-            run.evidence.omit(Omission::ScheduledFaultSkipped { fault });
+            run.evidence.omit(Limit::ScheduledFaultSkipped { fault });
             return None;
         }
         reduced

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::run::assertions::AssertionKind;
 use tribunal_histories::NodeId;
 
@@ -87,7 +87,7 @@ impl Nodes {
                 "no program sent antithesis_setup within {waited_s} s; if it needs longer, raise template.timeout_ms"
             )));
         } else {
-            run.evidence.omit(Omission::SetupNotReported { waited_s });
+            run.evidence.omit(Limit::SetupNotReported { waited_s });
         }
     }
 
@@ -115,8 +115,7 @@ impl Nodes {
             || given_script(run.plan.time).is_some()
             || !run
                 .evidence
-                .omissions
-                .contains(&Omission::SetupNotReported { waited_s })
+                .has_limit(&Limit::SetupNotReported { waited_s })
         {
             return;
         }
@@ -164,7 +163,7 @@ impl Nodes {
             let has_failed = has_sources && start.run(CATALOG_TIMEOUT).is_err();
             if has_failed && names.iter().any(|name| name.ends_with(".py")) {
                 let group = group.name.clone();
-                run.evidence.omit(Omission::CatalogUnread { group });
+                run.evidence.omit(Limit::CatalogUnread { group });
             }
         }
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::plan::nemesis::{CORRUPTION, CorruptionKind, DiskLoss, ServerFault};
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 use tribunal_protocols::draw::{Domain, Draw};
@@ -227,7 +227,7 @@ impl Nodes {
                 CorruptionKind::Sector => was_serving && may_hide_loss,
             };
             if may_hide_loss && !is_accepted && self.damage.serving.contains_key(&node) {
-                run.evidence.omit(Omission::SectorRepaired);
+                run.evidence.omit(Limit::SectorRepaired);
             }
 
             let order = if is_accepted {

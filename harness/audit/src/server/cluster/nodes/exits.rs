@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::deaths;
@@ -142,7 +142,7 @@ impl Nodes {
             }
             Judgement::RetryStart => {
                 server.retries.wait();
-                run.evidence.omit(Omission::StartRetried {
+                run.evidence.omit(Limit::StartRetried {
                     node: run.plan.settings.label(node),
                     status: end.status.to_string(),
                 });
@@ -194,7 +194,7 @@ impl Nodes {
         }
 
         if run.has_begun || !status.success() {
-            run.evidence.omit(Omission::RestartedByPolicy {
+            run.evidence.omit(Limit::RestartedByPolicy {
                 node: run.plan.settings.label(node),
                 status: status.to_string(),
             });

@@ -23,7 +23,9 @@ const LOOP_FACTOR: u64 = 5;
 /// Prepares to read the protocol events in the nodes' output.
 pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
     let settings = &plan.settings;
-    let mut checker = EventChecker::of_cluster(plan.nodes).allowing_silent_nodes();
+    let mut checker = EventChecker::of_cluster(plan.nodes)
+        .allowing_silent_nodes()
+        .requiring(&settings.events.required);
     if let Some(table) = &settings.tables.events {
         checker = checker.with_protocol(table.protocol);
     }
@@ -44,11 +46,14 @@ fn needs_order(run: &RunContext) -> bool {
 
 impl Nodes {
     fn nodes_with_watched_logs(&self, run: &RunContext) -> impl Iterator<Item = NodeId> + use<> {
-        let is_watched = needs_order(run) && run.plan.time == Time::Virtual;
-        NodeId::all(if is_watched { self.servers.len() } else { 0 })
+        NodeId::all(if run.plan.time == Time::Virtual {
+            self.servers.len()
+        } else {
+            0
+        })
     }
 
-    /// Has the world record the order of all lines, if that is needed.
+    /// Has the world record the order of all lines.
     pub(super) fn watch_log_writes(&mut self, run: &mut RunContext) {
         for node in self.nodes_with_watched_logs(run) {
             run.supervisor_result(watch_log(
@@ -84,9 +89,20 @@ impl Nodes {
     /// Records the state of the logs at the end of the run.
     pub(crate) fn finish_logs(&mut self, run: &mut RunContext) {
         self.log_lengths.note(run.now_us());
-        for node in self.nodes_with_watched_logs(run) {
+        let needs_order = needs_order(run);
+        for node in self.nodes_with_watched_logs(run).filter(|_| needs_order) {
             let writes = run.supervisor_result(log_writes(host_of_node(node)));
             self.log_lengths.writes.push(writes.unwrap_or_default());
+        }
+    }
+
+    /// Finds out whether events that violate a property were written in batches.
+    pub(super) fn examine_batches(&mut self, run: &mut RunContext) {
+        let is_violated = self.events.is_violated();
+        for node in self.nodes_with_watched_logs(run).filter(|_| is_violated) {
+            let writes = log_writes(host_of_node(node)).unwrap_or_default();
+            self.events
+                .note_writes(node, writes.iter().map(|it| it.offset));
         }
     }
 

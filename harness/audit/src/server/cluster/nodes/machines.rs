@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
@@ -44,7 +44,7 @@ impl Nodes {
 
         let keys = run.plan.settings.omitted_keys.clone();
         if !keys.is_empty() {
-            run.evidence.omit(Omission::KeysNotApplied { keys });
+            run.evidence.omit(Limit::KeysNotApplied { keys });
         }
 
         // Both containers are mounted now, so that no power failure can lose the folders of the second.

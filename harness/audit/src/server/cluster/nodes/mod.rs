@@ -22,7 +22,7 @@ use std::ops::Index;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit, Omission};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -252,10 +252,10 @@ impl Nodes {
             .iter()
             .find_map(|node| node.signal_error.get().cloned())
         {
-            run.evidence.omit(Omission::SignalNotSent { why });
+            run.evidence.omit(Limit::SignalNotSent { why });
         }
         if self.channels.may_have_lost() {
-            run.evidence.omit(Omission::AssertionsOverwritten);
+            run.evidence.omit(Limit::AssertionsOverwritten);
         }
 
         let asked = self.disks.collect_evidence(run, &self.servers);

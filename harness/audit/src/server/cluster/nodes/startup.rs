@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers;
@@ -127,7 +127,7 @@ impl Nodes {
 
         while !stop() && run.failure.is_none() && !self.channels.received.is_set_up {
             for node in pending.extract_if(.., |it| self.servers[it.index()].has_completed) {
-                run.evidence.omit(Omission::ServiceCompleted {
+                run.evidence.omit(Limit::ServiceCompleted {
                     service: service(node),
                 });
             }
@@ -141,7 +141,7 @@ impl Nodes {
             }
 
             if began.elapsed() >= SETUP_WAIT {
-                return run.evidence.omit(Omission::ServiceStillRunning {
+                return run.evidence.omit(Limit::ServiceStillRunning {
                     service: service(pending[0]),
                     waited_s: SETUP_WAIT.as_secs(),
                 });

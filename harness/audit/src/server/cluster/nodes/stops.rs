@@ -4,10 +4,11 @@
 //! and the fault has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use rustix::process::Signal;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
 use tribunal_engine::plan::nemesis::{STOP, UPGRADE};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
@@ -17,6 +18,10 @@ use crate::platform::container;
 use crate::server::cluster::context::RunContext;
 use crate::server::crash::Occasion;
 use crate::server::ended_run::NodeEnds;
+use crate::time::Time;
+
+/// The time that the first node has to exit after a run.
+const LAST_STOP: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopReason {
@@ -36,6 +41,8 @@ pub(super) struct Stops {
     pub(super) upgrading: BTreeSet<NodeId>,
     /// An omission for each stop that ended in a kill.
     pub(super) timeouts: Vec<Omission>,
+    /// The node of the last of those.
+    slowest: Option<NodeId>,
 }
 
 impl Nodes {
@@ -79,12 +86,7 @@ impl Nodes {
                 let is_stop = self.stops.reasons.get(&node) == Some(&StopReason::Stop);
                 *self.stops.completed.entry(node).or_default() += u64::from(is_stop);
             } else if !is_paused {
-                let timeout = self.current_group(run, node).stop_timeout;
-                self.stops.timeouts.push(Omission::StopTimedOut {
-                    node: run.plan.settings.label(node),
-                    timeout_ms: timeout.as_millis() as u64,
-                    at_us: run.now_us(),
-                });
+                self.note_timeout(run, node);
             }
 
             self.ended_count += 1;
@@ -93,6 +95,37 @@ impl Nodes {
                 self.restart(run, node);
             }
         }
+    }
+
+    /// Records that a stop has ended in a kill. A node may wait for peers that are away, so that must be tried again.
+    fn note_timeout(&mut self, run: &RunContext, node: NodeId) {
+        let mut others = self
+            .servers
+            .iter()
+            .filter(|it| it.id != node && !it.has_completed);
+        let is_disturbed = run.has_overlap
+            || others.any(|it| {
+                !it.is_up() && !run.membership.outside().contains(it.id) || it.stopping.is_some()
+            });
+        let timeout_ms = self.current_group(run, node).stop_timeout.as_millis() as u64;
+        self.stops.slowest = Some(node);
+
+        let (node, at_us) = (run.plan.settings.label(node), run.now_us());
+        self.stops.timeouts.push(if is_disturbed {
+            Limit::StopDisturbed {
+                node,
+                timeout_ms,
+                at_us,
+            }
+            .into()
+        } else {
+            Symptom::StopTimedOut {
+                node,
+                timeout_ms,
+                at_us,
+            }
+            .into()
+        });
     }
 
     pub(crate) fn has_stopping_node(&self) -> bool {
@@ -113,7 +146,8 @@ impl Nodes {
         }
     }
 
-    /// Stops one node after another. Many servers are slow once their peers are gone, so a timeout means nothing here.
+    /// Stops one node after another. Many servers are slow once their peers are gone, so only the first must exit. In
+    /// virtual time, it gets longer for that.
     pub(crate) fn shut_down(&mut self, run: &mut RunContext) {
         // The nodes of an aborted run may still be failing to start.
         let is_aborted = run.failure.as_ref().map(Verdict::answer) == Some(Answer::Unknown);
@@ -122,14 +156,32 @@ impl Nodes {
             self.examine_children(run);
         }
 
-        for node in self.ids() {
+        let first = self
+            .stops
+            .slowest
+            .or(self.ids().find(|it| self.servers[it.index()].is_up()));
+        for node in first.into_iter().chain(self.ids()) {
             let group = self.current_group(run, node);
             let signal = group.stop_signal.unwrap_or(Signal::TERM);
-            let timeout = group.stop_timeout;
-            if let Some(stopped) = self.servers[node.index()].stop(signal, timeout)
-                && !is_aborted
-            {
-                self.examine_stop(run, node, Occasion::Shutdown(node), &stopped);
+            let must_exit = is_judged && Some(node) == first && run.plan.time == Time::Virtual;
+            let timeout =
+                group
+                    .stop_timeout
+                    .max(if must_exit { LAST_STOP } else { Duration::ZERO });
+            let Some(stopped) = self.servers[node.index()]
+                .stop(signal, timeout)
+                .filter(|_| !is_aborted)
+            else {
+                continue;
+            };
+
+            self.examine_stop(run, node, Occasion::Shutdown(node), &stopped);
+            if must_exit && stopped.has_timed_out {
+                run.evidence.omit(Symptom::StopTimedOut {
+                    node: run.plan.settings.label(node),
+                    timeout_ms: timeout.as_millis() as u64,
+                    at_us: run.now_us(),
+                });
             }
         }
 
@@ -138,6 +190,7 @@ impl Nodes {
         }
         self.poll_assertions(run);
         self.events.end(run.event_time());
+        self.examine_batches(run);
 
         self.disks.unmount();
         self.channels.close();

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::history_of;
+use tribunal_engine::recovery::probes;
 use tribunal_engine::recovery::progress::Watch;
 use tribunal_engine::recovery::{Blame, Part, Recoverable, Work};
 use tribunal_histories::NodeSet;
@@ -22,6 +24,9 @@ const IDLE_TICK: Duration = Duration::from_millis(100);
 
 /// The same while that world is idle, and only its output is awaited.
 const OUTPUT_TICK: Duration = Duration::from_secs(1);
+
+/// The number of lines from which a property has them regularly.
+const REGULAR_LINES_MIN: usize = 3;
 
 impl Recovery<'_> {
     pub(super) fn lines(&mut self) -> Vec<Line> {
@@ -101,6 +106,44 @@ impl Recovery<'_> {
             .any(|it| it.work.part == Part::Jobs && it.limit_us.is_some())
         {
             self.cluster.recovered.output_waited_us = Some(run.now_us() - run.log.healed_us());
+        }
+    }
+
+    /// Waits for another line of each `at_most_once` property that had them regularly before the faults. Otherwise it
+    /// would hold only because the work has stopped.
+    pub(super) fn await_once_only_lines(&mut self) {
+        let (settings, record) = (Arc::clone(&self.cluster.run.plan.settings), self.record());
+        let (Some(fault_us), Some(healed_us)) = (record.first_fault_us, record.healed_us) else {
+            return;
+        };
+
+        for (name, pattern) in &settings.output.at_most_once {
+            let times = |this: &mut Self| {
+                let lines = this.lines().into_iter();
+                Vec::from_iter(
+                    lines
+                        .filter(|it| pattern.is_match(&it.text))
+                        .map(|it| it.until_us),
+                )
+            };
+            let mut early = times(self);
+            early.retain(|it| *it < fault_us);
+            if early.len() < REGULAR_LINES_MIN || early.last() < Some(&(fault_us / 2)) {
+                continue;
+            }
+
+            self.pursue_if_healthy(self.limit_us(), |this| {
+                if times(this).last() > Some(&healed_us) {
+                    return Vec::new();
+                }
+                probes::update(this);
+                let property = (*name).to_owned();
+                vec![Work::new(
+                    Part::Worker,
+                    NodeSet::EMPTY,
+                    Blame::gap(Symptom::OutputStopped { property }),
+                )]
+            });
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Limit, Symptom};
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::recovery::operations::standbys;
@@ -29,8 +29,7 @@ impl Recovery<'_> {
         let run = &mut self.cluster.run;
         if run.recovery.has_begun() {
             run.evidence
-                .omissions
-                .extend(self.listing.omission(run.recovery.ended_before_heal));
+                .omit_all(self.listing.omission(run.recovery.ended_before_heal));
         }
         for node in standbys(self.record()).iter() {
             if let Some(covered) = coverage.nodes.get_mut(&node) {
@@ -55,8 +54,7 @@ impl Recovery<'_> {
             }
             return run
                 .evidence
-                .omissions
-                .extend(is_down.then_some(Omission::OperatorNeeded { fault }));
+                .omit_all(is_down.then_some(Limit::OperatorNeeded { fault }));
         }
 
         if let Some(why) = self.mistake_in_subject() {
@@ -66,14 +64,14 @@ impl Recovery<'_> {
 
         let unanswered = self.unanswered_final();
         let run = &mut self.cluster.run;
-        run.evidence.omissions.extend(unanswered);
+        run.evidence.omit_all(unanswered);
         if !(can_prove_stall(run) && run.recovery.failures().any(|it| it.blame == Blame::Certain)) {
             run.failure = run.failure.take().or(unhealthy);
         }
     }
 
     /// Names a final operation that got no answer, unless a stall says so. A Rust test has its own rule for these.
-    fn unanswered_final(&self) -> Option<Omission> {
+    fn unanswered_final(&self) -> Option<Symptom> {
         let run = &self.cluster.run;
         let serving = NodeSet::from_iter(
             self.attempts()
@@ -137,9 +135,14 @@ impl Cluster {
                 .any(|it| !matches!(it.work.blame, Blame::Deferred | Blame::Gap(_)))
             && self.recovered.threads.is_empty()
         {
-            let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
-            self.recovered.threads = self.nodes.ids().map(threads_of).collect();
+            self.recovered.threads = self.threads();
         }
+    }
+
+    /// Lists the threads of each node of a world.
+    pub(super) fn threads(&self) -> Vec<Vec<threads::ThreadState>> {
+        let threads_of = |node| threads::list(host_of_node(node)).unwrap_or_default();
+        self.nodes.ids().map(threads_of).collect()
     }
 
     /// Hands the stalls over to the judge, and asks for a worn copy if one could excuse any.
@@ -164,9 +167,7 @@ impl Cluster {
         if let Some(wear) = Wear::new(&run.recovery, &stalls).filter(|_| can_prove_stall(run)) {
             copies::write(&run.folder.join(copies::WEAR), &wear);
         }
-        run.evidence
-            .omissions
-            .extend(run.recovery.omissions.drain(..));
+        run.evidence.omit_all(run.recovery.omissions.drain(..));
 
         let jumps = run.log.injected().iter().map(|(_, fault)| match fault {
             Fault::ClockBump { ahead_us, .. } => ahead_us.unsigned_abs(),

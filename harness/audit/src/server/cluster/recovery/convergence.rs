@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::transactions::level::Precedence;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
@@ -119,7 +119,7 @@ impl Recovery<'_> {
         for key in &comparison.keys {
             let answers = comparison.answers.remove(key).unwrap_or_default();
             if answers.is_empty() && may_lag {
-                self.cluster.run.evidence.omit(Omission::KeyNotCompared {
+                self.cluster.run.evidence.omit(Symptom::KeyNotCompared {
                     key: shown(&key.to_string()),
                 });
             }

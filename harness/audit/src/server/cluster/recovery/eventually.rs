@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
 use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::recovery::progress::{Step, Watch};
@@ -268,11 +268,7 @@ impl Recovery<'_> {
                 let is_early = stability.expiry_us.is_some() && held.until_us < checker.deadline_us;
                 if outcome != Outcome::Lapsed && is_early {
                     let held_s = held.until_us.saturating_sub(stability.since_us) / 1_000_000;
-                    run.evidence.omit(Omission::StabilityUnchecked {
-                        checker: name,
-                        held_s,
-                        has_expired: outcome == Outcome::Expired,
-                    });
+                    run.evidence.omit(unwatched(name, held_s, outcome));
                 }
                 let last = if outcome == Outcome::Lapsed {
                     round.wait
@@ -302,5 +298,13 @@ impl Recovery<'_> {
             ),
         };
         Stability::new(since_us, until_us, expiry_us)
+    }
+}
+
+/// Says why a checker was not seen to hold until its deadline.
+fn unwatched(checker: String, held_s: u64, outcome: Outcome) -> Omission {
+    match outcome {
+        Outcome::Expired => Symptom::ResultsExpired { checker, held_s }.into(),
+        _ => Limit::StabilityUnchecked { checker, held_s }.into(),
     }
 }

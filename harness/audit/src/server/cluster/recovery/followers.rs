@@ -3,7 +3,7 @@
 //! These checks, and a further change of members, follow the final reads. So they cannot hide a loss of data, and their
 //! operations are not part of the checked history.
 
-use tribunal_engine::judge::obligation::{Obligation, Omission};
+use tribunal_engine::judge::obligation::{Limit, Obligation};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::outages::{self, Demand, Hints};
 use tribunal_engine::recovery::replicas::Replicas;
@@ -97,14 +97,18 @@ impl Recovery<'_> {
         };
         let exposed = members.and(NodeSet::all(self.cluster.nodes.exposed_count(run)));
         for replicas in plan.replica_groups().into_iter().map(|it| it.and(exposed)) {
-            if is_due && !self.would_notice_probes() && is_sampled(replicas) {
+            if is_due && is_sampled(replicas) {
                 self.await_dumps(replicas);
             }
         }
 
         for outages in plan.outage_plans(members) {
             let demand = Demand::new(&outages, &self.record().baseline);
-            let is_wanted = is_due && demand.size > 0 && (is_full || is_sampled(outages.replicas));
+            let is_gentlest = Some(outages.method) == plan.outage_method().map(|it| it.0);
+            let is_wanted = is_due
+                && is_gentlest
+                && demand.size > 0
+                && (is_full || is_sampled(outages.replicas));
             let obstacle = self.obstacle_to(&outages, &demand);
             if !demand.is_promise_kept || is_wanted && obstacle.is_none() {
                 self.cluster.clients.asks_all_nodes = true;
@@ -114,20 +118,15 @@ impl Recovery<'_> {
                 && !outages.replicas.and(self.client_nodes()).is_empty()
             {
                 let why = format!("only the fresh copy had outages, because {obstacle}");
-                self.record_mut().omissions.push(Omission::OutagesUntested {
-                    why,
-                    is_promised: false,
-                });
+                self.record_mut().omissions.push(
+                    Limit::OutagesUntested {
+                        why,
+                        is_promised: false,
+                    }
+                    .into(),
+                );
             }
         }
-    }
-
-    /// Returns whether jobs, locks or the files that the user's checkers may read would show operations that the history lacks.
-    fn would_notice_probes(&self) -> bool {
-        let settings = &self.cluster.run.plan.settings;
-        !settings.tables.checker.is_empty()
-            || settings.tables.output.eventually_ms.is_some()
-            || !settings.output.exclusive.is_empty()
     }
 
     /// Returns why this run should have no outages, if there is a reason.
@@ -143,13 +142,8 @@ impl Recovery<'_> {
             && outages.method == Method::Kill
             && victims.all(|it| demand.needed.contains(*it));
 
-        if self.would_notice_probes() {
-            Some("your checkers, jobs or locks would see their operations")
-        } else {
-            (restarts_only_primary && !outages.has_down_max).then_some(
-                "the schedule kills only the primary; `down_max` allows kills of the others",
-            )
-        }
+        (restarts_only_primary && !outages.has_down_max)
+            .then_some("the schedule kills only the primary; `down_max` allows kills of the others")
     }
 
     fn last_victims(&self) -> NodeSet {

@@ -14,7 +14,7 @@ use tribunal_engine::recovery::outages::Demand;
 use tribunal_engine::recovery::{Blame, Part, Stall, Work, text_of};
 use tribunal_histories::{NodeId, NodeSet};
 
-use super::patience::{LIVELOCK_US, can_prove_stall, is_livelock, limit_us};
+use super::patience::{LIVELOCK_US, can_prove_stall, limit_us, livelock_limit_us};
 use crate::server::cluster::Cluster;
 use crate::server::cluster::faults::bootstrap::fault_for_operator;
 
@@ -87,7 +87,7 @@ impl Cluster {
 
         let replicas = NodeSet::all(plan.nodes);
         let away = self.absent_minority(replicas)?;
-        let outages = plan.outage_plans(replicas).pop()?;
+        let outages = *plan.outage_plans(replicas).first()?;
         let demand = Demand::new(&outages, &run.recovery.baseline);
         let was_survived = away.len() <= demand.size
             && demand.needed.len() <= 1
@@ -130,11 +130,12 @@ impl Cluster {
         };
 
         let is_looping = |node| {
-            is_livelock(
+            livelock_limit_us(
                 run,
                 &self.nodes,
                 &Work::new(work.part.clone(), NodeSet::of(node), Blame::Certain),
             )
+            .is_some()
         };
         let limit_us = if work.nodes.iter().any(is_looping) {
             LIVELOCK_US

@@ -159,6 +159,7 @@ impl<'a> Recovery<'a> {
             let (sets, upgraded) = (run.plan.replica_groups(), nodes.upgraded(run));
             replicas::examine(self, &sets, upgraded);
             recovery::background::examine(self);
+            self.await_once_only_lines();
         }
         self.await_elements();
 

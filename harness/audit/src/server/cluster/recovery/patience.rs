@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::{Context, Generator, Next, Update};
-use tribunal_engine::recovery::{Part, Stall, Work};
+use tribunal_engine::recovery::{Part, REPEATING_US, Stall, Work};
 
 use crate::Time;
 use crate::server::cluster::context::RunContext;
@@ -41,19 +41,21 @@ pub(crate) fn limit_us(run: &RunContext) -> u64 {
     short_us.max(settings.declared_recovery_us().unwrap_or_default())
 }
 
-/// Returns whether some work waits for a follower in a busy loop, and the file asks for no particular patience.
-pub(super) fn is_livelock(run: &RunContext, nodes: &Nodes, work: &Work) -> bool {
+/// Returns a shorter limit if some work waits for a follower in a loop, and the file asks for no particular patience.
+pub(super) fn livelock_limit_us(run: &RunContext, nodes: &Nodes, work: &Work) -> Option<u64> {
     let settings = &run.plan.settings;
-    let since_us = run.now_us().saturating_sub(LIVELOCK_US);
-    matches!(work.part, Part::Replica(_) | Part::Quorum(_))
+    let may_hurry = matches!(work.part, Part::Replica(_) | Part::Quorum(_))
         && !run.is_copy
         && !work.nodes.is_empty()
         && settings.declared_recovery_us().is_none()
-        && settings.tables.faults.timers_ms.is_empty()
-        && work
-            .nodes
-            .iter()
-            .all(|node| nodes.is_looping(run, node, since_us))
+        && settings.tables.faults.timers_ms.is_empty();
+    if may_hurry && work.is_repeating() {
+        return Some(REPEATING_US);
+    }
+
+    let since_us = run.now_us().saturating_sub(LIVELOCK_US);
+    let is_looping = |node| nodes.is_looping(run, node, since_us);
+    (may_hurry && work.nodes.iter().all(is_looping)).then_some(LIVELOCK_US)
 }
 
 /// Returns whether a violation has ended the run, so that only its final reads are left.

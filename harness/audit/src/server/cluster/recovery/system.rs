@@ -2,7 +2,7 @@
 
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
-use tribunal_engine::plan::nemesis::Fault;
+use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
 use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
 use tribunal_engine::run::system::inject;
 use tribunal_histories::{NodeId, NodeSet};
@@ -139,11 +139,43 @@ impl Recoverable for Recovery<'_> {
     }
 
     fn livelock_limit_us(&self, pending: &[Work]) -> Option<u64> {
-        let is_livelock = |it| patience::is_livelock(&self.cluster.run, &self.cluster.nodes, it);
-        pending
+        let Cluster { run, nodes, .. } = &*self.cluster;
+        let limits = pending
             .iter()
-            .all(is_livelock)
-            .then_some(patience::LIVELOCK_US)
+            .map(|it| patience::livelock_limit_us(run, nodes, it));
+        limits.collect::<Option<Vec<_>>>()?.into_iter().max()
+    }
+
+    fn timeouts_us(&mut self, waited_us: u64) -> Vec<u64> {
+        let run = &self.cluster.run;
+        if !patience::can_prove_stall(run)
+            || run.is_copy
+            || run.plan.settings.declared_recovery_us().is_some()
+        {
+            return Vec::new();
+        }
+
+        let threads = self.cluster.threads().into_iter().flatten();
+        threads
+            .filter(|it| it.waited_us >= waited_us)
+            .filter_map(|it| it.timeout_us)
+            .collect()
+    }
+
+    fn restart_all(&mut self) -> bool {
+        let exposed = NodeSet::all(self.cluster.nodes.exposed_count(&self.cluster.run));
+        let nodes = || self.members().and(exposed).iter().collect();
+        let loss = DiskLoss::Nothing;
+        for fault in [
+            Fault::Kill {
+                nodes: nodes(),
+                loss,
+            },
+            Fault::Restart { nodes: nodes() },
+        ] {
+            self.inject(&fault);
+        }
+        self.can_probe()
     }
 
     fn report(&mut self, stalls: Vec<Stall>) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tribunal_checkers::Answer;
 use tribunal_checkers::transactions::strongest_levels;
-use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Omission};
+use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Limit, Symptom};
 use tribunal_engine::judge::obligation::{Counts, Obligation};
 use tribunal_engine::judge::{Judged, Outcomes};
 use tribunal_histories::{History, Outcome};
@@ -133,7 +133,7 @@ pub(super) fn add_evidence(
         );
     }
     for Unsupported { description, .. } in unsupported {
-        evidence.omit(Omission::RequestsUnsupported { description });
+        evidence.omit(Limit::RequestsUnsupported { description });
     }
     if let Ok(count @ 1..) = (Promises {
         plan,
@@ -144,10 +144,10 @@ pub(super) fn add_evidence(
     .lost_commit()
         && run.ending.answer() == Answer::Valid
     {
-        evidence.omit(Omission::CommitsUnread { count });
+        evidence.omit(Symptom::CommitsUnread { count });
     }
     if plan.lagging_bank().is_some() {
-        evidence.omit(Omission::OnlyTotalChecked);
+        evidence.omit(Limit::OnlyTotalChecked);
     }
 
     // Without that result, the history may satisfy levels that the database does not.

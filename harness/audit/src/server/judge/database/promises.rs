@@ -5,11 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_checkers::{
-    Answer, CheckRequest, Counterexample, FailedCas, Judgement, Verdict, check_history,
-};
+use tribunal_checkers::{Answer, Counterexample, Judgement, Verdict};
 use tribunal_engine::judge::anomaly::involved;
-use tribunal_engine::judge::history_of;
+use tribunal_engine::judge::refusals;
 use tribunal_engine::plan::declarations::{self, Effect, is_read_step};
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, Outcome, Process, Value};
@@ -260,29 +258,9 @@ impl Promises<'_> {
     /// Checks the history again, with each compare-and-set that was told that the value differs as an observation.
     pub(super) fn wrong_refusal(&self, stop: &dyn Fn() -> bool) -> Option<Verdict> {
         let (plan, history) = (self.plan, self.history);
-        (["kv", "cas-register"].contains(&plan.workload.model) && !plan.allows_stale_reads())
-            .then_some(())?;
-
-        let mut events = Vec::from_iter(history.records());
-        for failure in history
-            .operations()
-            .filter(|it| it.outcome == Outcome::Fail)
-        {
-            // A failed read has no effect, and observes nothing.
-            if let Some(end) = failure
-                .returned
-                .filter(|it| self.details.cause(&events[*it]) != Cause::ValueDiffers)
-            {
-                events[failure.invoked].function = "read".into();
-                events[end].function = "read".into();
-            }
-        }
-
-        let request = CheckRequest {
-            failed_cas: FailedCas::ObservedOther,
-            ..request(plan)
-        };
-        let verdict = check_history(&history_of(events), &request, stop).ok()?;
+        let is_mismatch = |end| self.details.cause(&history.record(end)) == Cause::ValueDiffers;
+        let verdict = (!plan.allows_stale_reads())
+            .then(|| refusals::with_mismatches(history, &request(plan), is_mismatch, stop))??;
         let headline = "wrong refusal: a compare-and-set was told that the value differs, although it had the current value".to_owned();
         match verdict.answer() {
             Answer::Valid => None,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_histories::{EventRecord, History, Kind, Outcome, Process};
 
@@ -116,15 +116,15 @@ impl<'a> Failures<'a> {
         if self.working.is_empty() {
             return Vec::new();
         }
-        let mut omissions = Vec::from_iter(self.broken_operation());
+        let mut omissions = Vec::from_iter(self.broken_operation().map(Omission::from));
         if self.plan.uses_operation_tables() {
-            omissions.extend(self.unlisted_refusal(stop));
-            omissions.extend(self.unlisted_absence());
+            omissions.extend(self.unlisted_refusal(stop).map(Omission::from));
+            omissions.extend(self.unlisted_absence().map(Omission::from));
         }
         omissions
     }
 
-    fn broken_operation(&self) -> Option<Omission> {
+    fn broken_operation(&self) -> Option<Symptom> {
         let is_broken = |it: &Attempt| {
             let is_refusal = it.kind == Kind::Fail
                 && self.plan.declarations().of(it.function()).refusable == Some(true);
@@ -137,7 +137,7 @@ impl<'a> Failures<'a> {
             .typical(|it| it.function() == operation)?
             .explain(self.plan);
         let needs_no_fault = !self.run.working.contains(&operation);
-        Some(Omission::OperationBroken {
+        Some(Symptom::OperationBroken {
             operation,
             example,
             needs_no_fault,
@@ -145,7 +145,7 @@ impl<'a> Failures<'a> {
     }
 
     /// Suggests listing a frequent error as definite, unless the history shows that such updates take effect.
-    fn unlisted_refusal(&self, stop: &dyn Fn() -> bool) -> Option<Omission> {
+    fn unlisted_refusal(&self, stop: &dyn Fn() -> bool) -> Option<Limit> {
         let (entry, attempt) = self.recurring(|it| {
             let is_unlisted =
                 it.kind == Kind::Info && it.detail.is_reply() && it.detail.setting.is_none();
@@ -168,12 +168,12 @@ impl<'a> Failures<'a> {
             )
         };
         if answer(true) != Some(Answer::Invalid) {
-            return Some(Omission::RefusalNotListed { error, entry });
+            return Some(Limit::RefusalNotListed { error, entry });
         }
-        (answer(false) == Some(Answer::Valid)).then_some(Omission::ErrorTookEffect { error })
+        (answer(false) == Some(Answer::Valid)).then_some(Limit::ErrorTookEffect { error })
     }
 
-    fn unlisted_absence(&self) -> Option<Omission> {
+    fn unlisted_absence(&self) -> Option<Limit> {
         self.attempts.iter().find_map(|it| {
             let is_read = self.plan.declarations().of(it.function()).never_updates();
             let table = self.plan.settings.tables.operation.get(it.function())?;
@@ -181,7 +181,7 @@ impl<'a> Failures<'a> {
                 .detail
                 .absent()
                 .filter(|_| is_read && table.absent.is_empty())?;
-            Some(Omission::AbsenceNotListed {
+            Some(Limit::AbsenceNotListed {
                 operation: it.function().to_owned(),
                 error: it.error.clone(),
                 entry,

@@ -3,7 +3,7 @@
 use tribunal_core::draw::Draw;
 
 use super::super::cuts::{AFTERMATH_US, LONG_WARM_UP, renamings};
-use super::super::pace::longest_outage_us;
+use super::super::pace::{longest_outage_us, outage_events};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::log_uniform;
@@ -15,6 +15,9 @@ use crate::subject::Attempt;
 /// The length to which some variants stretch the longest outage, and the limit on that stretch.
 const LONG_OUTAGE_US: u64 = 4_000_000;
 const STRETCH_MAX_PERCENT: u64 = 700;
+
+/// The length of the outage that outlasts the timeouts of a program: as long as it has to recover by default.
+const LONGEST_OUTAGE_US: u64 = 150_000_000;
 
 /// Returns a numbered variant of a script. The first is the script itself, and the next ones only rename its nodes.
 pub(super) fn variant(
@@ -89,6 +92,41 @@ pub(super) fn variant(
 fn to_long_outage(script: &Script, outage_max_us: u64) -> u64 {
     let percent = (100 * LONG_OUTAGE_US.min(outage_max_us)).checked_div(longest_outage_us(script));
     percent.map_or(0, |it| it.saturating_sub(100).min(STRETCH_MAX_PERCENT))
+}
+
+/// Returns the script with its longest outage prolonged, so that a longer timeout is no fix. Returns `None` if it has no
+/// outage that may last longer.
+pub(super) fn with_longest_outage(script: &Script, outage_max_us: u64) -> Option<Script> {
+    let mut parts = script.parts();
+    let outages = parts.iter().filter(|it| outage_events(it).len() > 1);
+    let (length_us, end_us) = outages
+        .map(|it| (it.end_us() - it.at_us(), it.end_us()))
+        .max()?;
+    let by_us = LONGEST_OUTAGE_US
+        .min(outage_max_us)
+        .checked_sub(length_us)
+        .filter(|it| *it > 0)?;
+
+    let delay = |at_us: &mut u64| *at_us += if *at_us >= end_us { by_us } else { 0 };
+    for part in &mut parts {
+        match part {
+            Part::Operation(operation) => delay(&mut operation.at_us),
+            Part::Fault(events, _) => events.iter_mut().for_each(|it| delay(&mut it.0)),
+            Part::Hold(_) => {}
+        }
+        if let Part::Fault(_, Some(hold)) | Part::Hold(hold) = part {
+            let times = [
+                &mut hold.at_us,
+                &mut hold.within_us.0,
+                &mut hold.within_us.1,
+            ];
+            times
+                .into_iter()
+                .chain(&mut hold.strikes_us)
+                .for_each(delay);
+        }
+    }
+    Some(script.with(&parts))
 }
 
 /// Stretches the time after `origin_us`, because a shrunk fault lasts just long enough, and delays operations a little.

@@ -9,7 +9,7 @@ use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::time::sleep;
 use tribunal_checkers::Spec;
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::plan::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
@@ -214,7 +214,7 @@ impl<'a, S: Spec> Hosts<'a, S> {
             log.evidence.count(measured, 0);
         }
         if !has_disk && log.evidence.effect(Effect::PowerFailures) > Some(0) {
-            log.evidence.omit(Omission::AsyncDiskUnused);
+            log.evidence.omit(Limit::AsyncDiskUnused);
         }
     }
 

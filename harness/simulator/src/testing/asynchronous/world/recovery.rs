@@ -55,6 +55,7 @@ impl Response {
             kind,
             value,
             is_timeout: false,
+            has_reply: None,
             at_us: self.operation.at_us,
             faults: 0,
         })

@@ -102,7 +102,9 @@ pub(super) fn read(
         layouts.extend(log.parts.iter().map(|_| layout.clone()));
     }
 
-    let checker = EventChecker::default().with_protocol(protocol);
+    let checker = EventChecker::default()
+        .with_protocol(protocol)
+        .requiring(&patterns.required);
     let complete = checker.clone().keeping_all_entries();
     if sources.iter().any(|source| source.rest.is_some()) {
         return context.judge(complete, &layouts, &mut sources, args.sort);

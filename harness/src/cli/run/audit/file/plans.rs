@@ -11,7 +11,7 @@ use tribunal_audit::server::{
     prepare,
 };
 use tribunal_checkers::transactions::level::Precedence;
-use tribunal_engine::judge::evidence::Omission;
+use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
@@ -52,8 +52,8 @@ const AFTER_SCHEDULE: Duration = Duration::from_secs(5);
 /// The default length of a run in a self-test.
 const SELF_TEST_RUN: Duration = Duration::from_secs(4);
 
-fn unused(option: &str, why: &str) -> Omission {
-    Omission::OptionUnused {
+fn unused(option: &str, why: &str) -> Limit {
+    Limit::OptionUnused {
         option: option.to_owned(),
         why: why.to_owned(),
     }
@@ -302,14 +302,14 @@ impl Args {
         network: NetworkKind,
         Faults { nemesis, added, .. }: &Faults,
         clock: &Clock,
-        omissions: &mut Vec<Omission>,
+        omissions: &mut Vec<Limit>,
     ) -> Result<BTreeSet<Capability>, Failure> {
         let mut claimed = claimed(nemesis, &[&settings.survives[..], added].concat());
         if self.self_test && settings.running_database().is_none() {
             claimed.insert(Capability::Disk);
         }
         let mut skip = |why: String, faults: &str| {
-            omissions.push(Omission::FaultsUnavailable {
+            omissions.push(Limit::FaultsUnavailable {
                 faults: faults.to_owned(),
                 why,
                 is_requested: self.file.is_file() || !added.is_empty(),
@@ -408,7 +408,7 @@ impl Args {
         let names = self.workload_names(settings);
         let others = settings.database_workloads_besides(&names);
         if self.workload.is_empty() && !others.is_empty() {
-            omissions.push(Omission::WorkloadsNotRun {
+            omissions.push(Limit::WorkloadsNotRun {
                 names: others.join(","),
             });
         }
@@ -502,7 +502,7 @@ impl Args {
         settings: &Settings,
         workload: &workload::Entry,
         all: &[&workload::Entry],
-        omissions: &mut Vec<Omission>,
+        omissions: &mut Vec<Limit>,
     ) -> Result<Option<Promise>, Failure> {
         let mut level = self
             .load
@@ -539,13 +539,13 @@ impl Args {
     }
 
     /// Lists what is left out because the audit has another network or kind of time than it would prefer.
-    fn fallbacks(&self, settings: &Settings, network: NetworkKind, clock: &Clock) -> Vec<Omission> {
+    fn fallbacks(&self, settings: &Settings, network: NetworkKind, clock: &Clock) -> Vec<Limit> {
         let mut omissions = Vec::new();
         if network != self.network.unwrap_or(settings.network) {
-            omissions.push(Omission::Loopback);
+            omissions.push(Limit::Loopback);
         }
         if settings.running_database().is_some() {
-            omissions.push(Omission::RunningDatabase);
+            omissions.push(Limit::RunningDatabase);
         } else if !self.pcap && settings.other_machines().is_none() {
             omissions.extend(clock.fallback());
         }

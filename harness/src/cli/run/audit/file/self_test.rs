@@ -378,7 +378,7 @@ fn details(row: &Row) -> String {
         Reason::NothingLost => {
             "the nodes wrote nothing to their folders; is their data outside {data}?"
         }
-        Reason::Omitted(omission) => &summary::reason(&Doubt::Omitted(omission.clone())),
+        Reason::Omitted(omission) => &summary::reason(&Doubt::from(omission.clone())),
         Reason::ClientAnswers => {
             "reads succeed without any node; does the client answer from its own memory?"
         }

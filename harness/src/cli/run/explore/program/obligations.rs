@@ -195,6 +195,9 @@ fn of_nodes(workload: &str, how: Unavailable, nodes: &[NodeId]) -> Doubt {
         Unavailable::Silent => format!(
             "no client of {names} got a result, even without faults; a node that cannot serve should reply with error 11"
         ),
+        Unavailable::Ignores(function) => format!(
+            "{names} never answered a {function}, even without faults; a node that cannot serve should reply with error 11"
+        ),
         Unavailable::Refuses => {
             format!("{names} only refused requests, as followers or standbys do")
         }

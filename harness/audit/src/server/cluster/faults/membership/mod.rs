@@ -9,7 +9,7 @@ mod requests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::MemberChange;
 use tribunal_histories::{NodeId, NodeSet};
@@ -421,7 +421,7 @@ fn record_failure(
     run.evidence.count(Effect::MemberChangesFailed, 1);
     let is_scheduled = !run.plan.schedule.is_empty();
     if is_scheduled || run.membership.roster.healed_us.is_some() {
-        run.evidence.omit(Omission::MemberChangeRefused {
+        run.evidence.omit(Limit::MemberChangeRefused {
             change,
             is_scheduled,
         });

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use tribunal_engine::judge::evidence::{Effect, Omission};
+use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
@@ -108,7 +108,7 @@ impl Disks {
             report.is_ok_and(|report| report.evidence.effect(Effect::ChangesSeen) == Some(0))
         });
         if !is_unused {
-            run.evidence.omit(Omission::SharedVolumeSpared {
+            run.evidence.omit(Limit::SharedVolumeSpared {
                 fault: fault.to_owned(),
             });
         }
@@ -174,7 +174,7 @@ impl Disks {
             run.evidence
                 .counts
                 .add(Obligation::DiskWrites, report.writes);
-            run.evidence.omissions.extend(disk.omission.clone());
+            run.evidence.omit_all(disk.omission.clone());
 
             let server = &servers[node.index()];
             let files = match run.plan.time {
@@ -190,10 +190,10 @@ impl Disks {
                 match usage {
                     _ if is_bookkeeping(&file) || server.start.log == Path::new(&file) => {}
                     OutsideUse::ReadBack => {
-                        run.evidence.omit(Omission::DataOutsideDisk { node, file })
+                        run.evidence.omit(Limit::DataOutsideDisk { node, file })
                     }
                     _ if is_output => {}
-                    _ => run.evidence.omit(Omission::FileOutsideDisk { node, file }),
+                    _ => run.evidence.omit(Limit::FileOutsideDisk { node, file }),
                 }
             }
         }
