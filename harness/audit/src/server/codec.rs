@@ -235,7 +235,7 @@ mod tests {
         Ok nil
         `value` is missing; for `read` it must be a number, or null
         for `read`, `value` must be a number, or null
-        unknown field `result`, expected one of `type`, `value`, `error`, `unframed`, `reusable`, `detail` at line 1 column 21
+        unknown field `result`, expected one of `type`, `value`, `error`, `unframed`, `reusable`, `remark`, `replied`, `detail` at line 1 column 21
         expected ident at line 1 column 2
         Ok 3
         Info "gone"

@@ -33,3 +33,21 @@ pub(crate) fn named<T: Copy + Send + Sync + 'static, const N: usize>(
         chosen.map(|(_, value)| *value).ok_or("no such value")
     })
 }
+
+/// Parses a number of operations per second, which may be a fraction.
+pub(crate) fn rate(text: &str) -> Result<f64, String> {
+    let rate = text.parse().ok();
+    let rate = rate.filter(|rate| (1e-3..=f64::from(RATE_MAX)).contains(rate));
+    rate.ok_or_else(|| format!("expected a number from 0.001 to {RATE_MAX}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_may_be_a_fraction() {
+        assert_eq!((rate("50"), rate("0.5")), (Ok(50.0), Ok(0.5)));
+        assert!(rate("0").is_err() && rate("-1").is_err() && rate("NaN").is_err());
+    }
+}

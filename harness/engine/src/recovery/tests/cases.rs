@@ -161,7 +161,8 @@ fn replicas_workers_and_locks_must_go_on() {
          valid   kill=3 orders workers=1 => one worker takes jobs
          invalid kill=3 orders workers=3 WorkerStuck => {n3} finished no job
          valid   kill=1 locks=9999 => `turn` is taken regularly
-         unknown kill=1 kill=2 kill=3 locks=14 => nobody took
+         valid   kill=1 kill=2 kill=3 locks=14
+         unknown kill=1 kill=2 kill=3 kill=1 kill=2 kill=3 kill=1 kill=2 kill=3 locks=40 => nobody took
          invalid kill=1 locks=9999 LockLeaks => did not take `turn`",
     );
 }

@@ -26,8 +26,7 @@ use super::clock::Clock;
 use super::{LoadArgs, MAELSTROM_FLAGS, NODES, Nodes, microseconds, milliseconds, nodes};
 use crate::cli::parallel::audit_jobs;
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
-use crate::cli::plan::values::seconds;
-use crate::cli::plan::values::{RATE_MAX, job_count};
+use crate::cli::plan::values::{job_count, rate, seconds};
 use crate::cli::{
     AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, interrupted,
 };
@@ -480,23 +479,5 @@ impl Args {
             self.latency.as_millis(),
             self.latency_dist,
         )
-    }
-}
-
-/// Parses a number of operations per second, which may be a fraction.
-pub(super) fn rate(text: &str) -> Result<f64, String> {
-    let rate = text.parse().ok();
-    let rate = rate.filter(|rate| (1e-3..=f64::from(RATE_MAX)).contains(rate));
-    rate.ok_or_else(|| format!("expected a number from 0.001 to {RATE_MAX}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_rate_may_be_a_fraction() {
-        assert_eq!((rate("50"), rate("0.5")), (Ok(50.0), Ok(0.5)));
-        assert!(rate("0").is_err() && rate("-1").is_err() && rate("NaN").is_err());
     }
 }

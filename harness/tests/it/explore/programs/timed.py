@@ -78,6 +78,7 @@ def warming(kind, client, body):
     elif kind == "serve":
         state["leads"] = True
     elif state["leads"]:
+        state["value"] = body.get("value", state["value"])
         answer(client, kind)
     elif kind != "init":
         send(client[0], in_reply_to=client[1], type="error", code=11)

@@ -150,7 +150,7 @@ fn an_outage_stays_within_the_limit_of_the_subject() {
         runs: 8,
         undecided: 0,
         left_out: 0,
-        outage_us: 4 * SECOND_US,
+        outage_us: 5 * SECOND_US,
         why: None,
     };
     assert_eq!(state((1, 9), true, allowance), pass);

@@ -23,8 +23,7 @@ use tribunal_engine::util::quantity;
 pub(crate) use self::database::refuse_connection_strings;
 use super::{COMMON_FLAGS, LoadArgs, Nodes, nodes};
 use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
-use crate::cli::plan::values::job_count;
-use crate::cli::plan::values::seconds;
+use crate::cli::plan::values::{job_count, rate, seconds};
 use crate::cli::{AnswerArgs, Resolved, SeedArgs};
 
 const HELP: Help = Help {
@@ -135,7 +134,7 @@ pub(crate) struct Args {
     ///
     /// A search multiplies this by 20 while it fills the cluster with data, and by up to 6 in some runs. For a
     /// running database, the default is 1000, with 8 clients.
-    #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = super::maelstrom::rate)]
+    #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = rate)]
     rate: f64,
 
     /// Length of one run after its warm-up; alone, it turns the search off [default: 10s without faults, otherwise 20s to 30s; half of that if faults overlap]
