@@ -38,6 +38,7 @@ pub(super) struct NodeTally {
     pub(super) has_restarted: bool,
     after_restart: Option<EventSet>,
     has_reported_since_start: bool,
+    pub(super) keeps_commands: bool,
     /// The highest entry that any of its events was about.
     pub(super) reached: Position,
 }
@@ -72,6 +73,7 @@ impl NodeTally {
             has_restarted: self.has_restarted,
             after_restart: self.after_restart.map(EventSet::names),
             has_reported_since_start: self.has_reported_since_start,
+            keeps_commands: self.keeps_commands,
             has_kept_up: lag <= LAG_MAX.max(newest.counter / 4),
         }
     }
@@ -90,6 +92,9 @@ pub struct NodeCoverage {
     pub has_reported_since_start: bool,
     /// True if its events reached nearly the newest entry of the run.
     pub has_kept_up: bool,
+    /// True if it has appended an entry with its command, which a witness of Raft does not.
+    #[serde(default)]
+    pub keeps_commands: bool,
 }
 
 impl NodeCoverage {
@@ -102,5 +107,6 @@ impl NodeCoverage {
         }
         self.has_reported_since_start |= run.has_reported_since_start;
         self.has_kept_up |= run.has_kept_up;
+        self.keeps_commands |= run.keeps_commands;
     }
 }

@@ -1,7 +1,7 @@
 //! Requires each kind of operation to succeed about as often as it does without faults.
 //!
 //! For example, 20 of 20 reads succeed in a fresh copy. After its restart, n1 serves one read, which shows that it is up.
-//! But the next one fails, so n1 gets 20 in each round, of which 15 must succeed. Only two ever do, which is a symptom.
+//! But the next one fails, so n1 gets 20 in each round, until all succeed in one. They never do, which is a symptom.
 
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -15,7 +15,7 @@ use super::workload::Reply;
 use crate::judge::evidence::Symptom;
 use crate::util::text::shown;
 
-/// A node needs no sample if it begins with this many successes in a row.
+/// A node needs no sample if it begins with this many successes in a row, unless the exam is thorough.
 const STREAK: u32 = 3;
 
 /// A sample ends with this many attempts in a row that get no reply, because each takes a timeout.
@@ -27,11 +27,7 @@ const PAUSE_US: u64 = 1_000_000;
 /// Returns how many attempts of a sample must succeed after the faults, given how many did without them.
 fn required(fresh: u32) -> u32 {
     // A share that is not 100 % varies between samples.
-    if fresh == SAMPLE {
-        3 * fresh / 4
-    } else {
-        fresh / 2
-    }
+    if fresh == SAMPLE { fresh } else { fresh / 2 }
 }
 
 /// Counts the successes of a sample at a node. It ends as soon as it `is_decided` by its successes and its failures.
@@ -97,10 +93,15 @@ fn examine_kind(system: &mut dyn Recoverable, service: &Service, required: u32) 
         return;
     }
 
+    let length = if required == SAMPLE && system.is_thorough() {
+        SAMPLE
+    } else {
+        STREAK
+    };
     let mut steady = NodeSet::from_iter(
         providers
             .iter()
-            .filter(|it| has_streak(system, service, *it)),
+            .filter(|it| has_streak(system, service, *it, length)),
     );
     if steady.len() >= count {
         return;
@@ -110,8 +111,7 @@ fn examine_kind(system: &mut dyn Recoverable, service: &Service, required: u32) 
         let mut best = None;
         for node in system.record().by_last_update(nodes.without(steady)) {
             system.pause(PAUSE_US);
-            let is_decided =
-                |successes, failures| successes >= required || failures > SAMPLE - required;
+            let is_decided = |successes, failures| successes >= required || failures > SAMPLE / 2;
             match sample(system, service, node, is_decided) {
                 Some((successes, attempts)) if successes < required => {
                     best = best.max(Some((successes, attempts, node)))
@@ -142,12 +142,12 @@ fn examine_kind(system: &mut dyn Recoverable, service: &Service, required: u32) 
 }
 
 /// Extends the successes of a node to a streak, and returns whether that worked.
-fn has_streak(system: &mut dyn Recoverable, service: &Service, node: NodeId) -> bool {
+fn has_streak(system: &mut dyn Recoverable, service: &Service, node: NodeId, length: u32) -> bool {
     let streak = system
         .record()
         .attempts(service, node)
         .map_or(0, |it| it.streak);
-    (streak..STREAK).all(|_| {
+    (streak..length).all(|_| {
         probes::attempt(system, node, service, 1).is_none_or(|it| it.reply() == Reply::Done)
     })
 }

@@ -75,6 +75,11 @@ pub trait Recoverable {
         Vec::new()
     }
 
+    /// Returns whether the exam may take longer, to find an operation that fails only now and then.
+    fn is_thorough(&self) -> bool {
+        true
+    }
+
     /// Kills all nodes and starts them again, with their files. Returns false if that is not possible.
     fn restart_all(&mut self) -> bool {
         false

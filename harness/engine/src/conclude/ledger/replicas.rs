@@ -107,7 +107,8 @@ fn need_of(source: EventSource, event: Option<&str>, needed: &BTreeSet<&str>) ->
 }
 
 /// Returns the rows for the [counts](count) of all runs. A replica that lacks only some events may be a witness, or may
-/// have lagged behind, so that prevents a pass only if a required property needs its entries.
+/// have lagged behind, so that prevents a pass only if a required property needs its entries, or if it stores commands
+/// and never applies one.
 pub(super) fn rows(
     coverage: &EventCoverage,
     planned: &BTreeSet<&Obligation>,
@@ -131,7 +132,14 @@ pub(super) fn rows(
         else {
             continue;
         };
-        let need = need_of(*source, event.as_deref(), &needed);
+        let is_no_witness = coverage
+            .reporting
+            .get(node)
+            .is_some_and(|it| it.keeps_commands);
+        let need = match (source, event.as_deref()) {
+            (EventSource::Output, Some("apply")) if is_no_witness => Need::Required,
+            (_, event) => need_of(*source, event, &needed),
+        };
 
         if count == 0 {
             let has_own_row = !coverage.reporting.contains_key(node)

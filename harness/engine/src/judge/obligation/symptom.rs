@@ -33,7 +33,7 @@ table! {
         OperationRefused { operation: String, error: String } => EveryRun, None,
             "at the end of a run, `{operation}` was only refused ({error}), as after a leak: if it may run out, declare it with `refusable = true`";
         OperationUnreliable { operation: String, node: String, successes: u32, attempts: u32, error: String } => EveryRun, Some(Nodes),
-            "at the end of a run, only {successes} of {attempts} `{operation}` succeeded at {node} ({error}), far fewer than without faults";
+            "at the end of a run, only {successes} of {attempts} `{operation}` succeeded at {node} ({error}), fewer than without faults";
         KeyNotRetried { key: String } => EveryRun, Some(Operations),
             "an update of key {key} failed at the end of a run, and the workload had no other: if it is your own, list more";
         ReplicaBehind { node: String } => EveryRun, Some(Nodes),

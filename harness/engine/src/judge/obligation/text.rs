@@ -41,7 +41,7 @@ pub(super) fn unreported(nodes: &str, source: EventSource, event: Option<&str>) 
     match source {
         EventSource::Output | EventSource::Log => {
             format!(
-                "{nodes} printed no {event}, unlike other nodes: unless it is a witness, it is stuck or its events are incomplete"
+                "{nodes} printed no {event}, unlike other nodes: unless it is a witness, which prints no values, it is stuck or its events are incomplete"
             )
         }
         EventSource::AfterRestart => {

@@ -33,6 +33,7 @@ fn apply(audit: &mut Audit, word: &str) {
         "locks" => habits.locks_s = number,
         "sleeps" => habits.sleeps = true,
         "BuffersLeak" => audit.mistake = Some(Mistake::BuffersLeak),
+        "HandleDies" => audit.mistake = Some(Mistake::HandleDies),
         "QueueFills" => audit.mistake = Some(Mistake::QueueFills),
         "orders" => audit.orders = Some(ORDERS),
         "refusable" => {
@@ -184,9 +185,10 @@ fn without_a_copy_the_beginning_of_the_run_is_the_baseline() {
 #[test]
 fn service_must_be_sustained() {
     audits(
-        "unknown kill=1 voters=1 ReadsFail => `read` succeeded at n1 (internal error), far fewer than
-         unknown kill=3 forward ReadsFail => far fewer than
-         unknown real-time kill=1 voters=1 ReadsFail => far fewer than
+        "unknown kill=1 voters=1 ReadsFail => `read` succeeded at n1 (internal error), fewer than
+         unknown kill=1 voters=1 HandleDies => fewer than
+         unknown kill=3 forward ReadsFail => fewer than
+         unknown real-time kill=1 voters=1 ReadsFail => fewer than
          valid   kill=3 forward busy=30
          invalid kill=3 tolerates=1 QueueFills => completed no update without {n1} (queue full)
          valid   kill=3 QueueFills => no write within

@@ -81,6 +81,8 @@ pub(super) enum Mistake {
     /// These need no outage to end. Updates are refused after 20, or once 40 wait for an absent node.
     BuffersLeak,
     QueueFills,
+    /// Every sixth read fails.
+    HandleDies,
 }
 
 impl Mistake {
@@ -403,7 +405,9 @@ impl Store {
             .objection_of_role(node, is_read)
             .or_else(|| self.is_overloaded().then_some("busy"));
         self.reads += u64::from(is_read && objection.is_none());
-        let is_unlucky = is_read && self.has(Mistake::ReadsFail) && !self.reads.is_multiple_of(10);
+        let is_unlucky = is_read
+            && (self.has(Mistake::ReadsFail) && !self.reads.is_multiple_of(10)
+                || self.has(Mistake::HandleDies) && self.reads.is_multiple_of(6));
         let objection = objection.or(is_unlucky.then_some("internal error"));
         if let Some(error) = objection.or(self
             .objection_to_update(node, effect, &call.key)

@@ -5,6 +5,7 @@ use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
 use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
 use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
 use tribunal_engine::run::system::inject;
+use tribunal_engine::subject::{Sampling, Subject};
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::{Recovery, patience};
@@ -144,6 +145,13 @@ impl Recoverable for Recovery<'_> {
             .iter()
             .map(|it| patience::livelock_limit_us(run, nodes, it));
         limits.collect::<Option<Vec<_>>>()?.into_iter().max()
+    }
+
+    fn is_thorough(&self) -> bool {
+        let run = &self.cluster.run;
+        run.is_scripted
+            || run.profile.choices.is_sequential
+            || run.plan.describe().sampling != Sampling::Search
     }
 
     fn timeouts_us(&mut self, waited_us: u64) -> Vec<u64> {
