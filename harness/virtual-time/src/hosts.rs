@@ -250,7 +250,7 @@ pub fn duplicate(ppm: u32) -> io::Result<()> {
 }
 
 /// Sets the date that a host's processes see. From now on it is ahead by `ahead_ns`, and runs at `rate_ppm` millionths
-/// of the true speed.
+/// of the speed of the host's monotonic clock.
 ///
 /// # Errors
 ///

@@ -281,7 +281,7 @@ pub fn add(node: Node) -> io::Result<()> {
 }
 
 /// Boots a host that has no processes, which gives it its own boot ID and monotonic clock. At its first boot, it has been
-/// running for up to a day. After a later one, its monotonic clock starts over. That clock and the host's timeouts run at
+/// running for up to a day. After a later one, its monotonic clock starts over. Its clocks and timeouts run at
 /// `rate_ppm` millionths of the true speed.
 pub fn boot(host: Host, rate_ppm: u32) -> io::Result<()> {
     order(NodeOrder::Boot(host, rate_ppm))

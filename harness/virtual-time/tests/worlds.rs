@@ -549,3 +549,25 @@ fn rdrand_is_hidden_or_reported() {
     let gaps = std::fs::read_to_string(folder.path().join("gaps"));
     assert!(text(&outcome.stdout) == HIDDEN || gaps.unwrap().contains("Rdrand"));
 }
+
+#[needs(ptrace, cc)]
+#[test]
+fn every_timer_obeys_its_clock_under_drift_jumps_and_pauses() {
+    let folder = tempfile::tempdir().unwrap();
+    let clocks = compiled(folder.path(), "clocks.c", &[]);
+    let drifts_ppm = [0, 1, 50, 500, 1000, 20_000, 100_000, 500_000];
+    let rates_ppm = drifts_ppm
+        .into_iter()
+        .flat_map(|it| [1_000_000 - it, 1_000_000 + it]);
+
+    for (seed, rate_ppm) in (0..48).zip(rates_ppm.cycle()) {
+        let world = World::new(&clocks).args([seed.to_string(), rate_ppm.to_string()]);
+        let outcome = world.seed(seed).run().unwrap();
+        let said = text(&outcome.stdout) + &text(&outcome.stderr);
+        assert_eq!(
+            said, "the law holds\n",
+            "seed {seed}, rate {rate_ppm}: {}",
+            outcome.ending
+        );
+    }
+}

@@ -1,4 +1,5 @@
-//! The clocks of hosts: the date, which may be wrong, and the time since the host booted, which may drift.
+//! The clocks of hosts. Each host has one oscillator, which may drift. It drives the time since the host booted, and the
+//! date, which a fault can also set or speed up.
 //!
 //! For example, at second 10 a date is set 5 s ahead, and runs twice as fast from then on. At second 13 it shows 21,
 //! so it is 8 s ahead. A thread that waits until it shows 25 wakes at second 15.
@@ -35,7 +36,7 @@ pub(crate) enum Clock {
     Processor,
 }
 
-/// What a clock showed at some moment, and its speed from then on, in millionths of the true speed.
+/// What a clock showed at some moment, and its speed from then on, in millionths of the speed of what drives it.
 #[derive(Clone, Copy, Debug)]
 struct Course {
     since: Time,
@@ -77,12 +78,16 @@ struct Boot {
     /// The number of earlier boots.
     number: u64,
     id: Vec<u8>,
+    /// Its uptime, by its oscillator.
     uptime: Course,
 }
 
 /// The clocks of all hosts.
 #[derive(Debug, Default)]
 pub(crate) struct Clocks {
+    /// By the world's time.
+    oscillators: BTreeMap<Host, Course>,
+    /// By the host's oscillator.
     dates: BTreeMap<Host, Course>,
     boots: BTreeMap<Host, Boot>,
 }
@@ -105,22 +110,38 @@ impl Clocks {
         }
     }
 
+    fn oscillator(&self, host: Host) -> Course {
+        let drifting = self.oscillators.get(&host).copied();
+        drifting.unwrap_or(Course::steady(0, 0))
+    }
+
+    fn oscillator_of(&self, clock: Clock) -> Course {
+        match clock {
+            Clock::Date(host) | Clock::Uptime(host) => self.oscillator(host),
+            Clock::Processor => Course::steady(0, 0),
+        }
+    }
+
     /// Returns what a clock shows at a time of the world.
     pub(crate) fn read(&self, clock: Clock, now: Time) -> Time {
-        self.course(clock).read(now)
+        self.course(clock).read(self.oscillator_of(clock).read(now))
     }
 
     /// Returns the time of the world at which a clock reaches a value, unless it is set before.
     pub(crate) fn when(&self, clock: Clock, shown: Time) -> Time {
-        self.course(clock).when(shown)
+        self.oscillator_of(clock)
+            .when(self.course(clock).when(shown))
     }
 
-    /// Sets the date of a host ahead of the true one. Returns whether that is a jump.
+    /// Sets the date of a host ahead of the one that it would show without faults. Returns whether that is a jump.
     pub(super) fn set_date(&mut self, host: Host, now: Time, ahead_ns: i64, rate_ppm: u32) -> bool {
-        let before = self.read(Clock::Date(host), now);
+        let (before, ticks) = (
+            self.read(Clock::Date(host), now),
+            self.oscillator(host).read(now),
+        );
         let course = Course {
-            since: now,
-            shown: (BEGINNING + now).saturating_add_signed(ahead_ns),
+            since: ticks,
+            shown: (BEGINNING + ticks).saturating_add_signed(ahead_ns),
             rate_ppm,
         };
         self.dates.insert(host, course);
@@ -129,38 +150,44 @@ impl Clocks {
 
     /// Returns the time of the world at which a duration has passed on a host's monotonic clock.
     pub(crate) fn after(&self, host: Host, now: Time, duration: Time) -> Time {
-        let course = self.course(Clock::Uptime(host));
         Course {
             since: now,
             shown: 0,
-            ..course
+            ..self.oscillator(host)
         }
         .when(duration)
     }
 
-    /// Keeps a slow monotonic clock from going back. A program has read it at the true rate during a turn.
-    pub(crate) fn end_turn(&mut self, host: Host, began: Time, now: Time) {
-        if let Some(Boot { uptime, .. }) = self.boots.get_mut(&host)
-            && uptime.rate_ppm < TRUE_RATE_PPM
-        {
-            (uptime.shown, uptime.since) = (uptime.read(began) + (now - began), now);
-        }
+    /// Returns when a turn ends in which a program has seen its clocks advance by `passed`. On a slow host, that takes
+    /// longer, so that no clock goes back.
+    pub(crate) fn end_of_turn(&self, host: Host, began: Time, passed: Time) -> Time {
+        let ends = [Clock::Date(host), Clock::Uptime(host)]
+            .map(|it| self.when(it, self.read(it, began) + passed));
+        ends.into_iter()
+            .filter(|it| *it != NEVER)
+            .fold(began + passed, Time::max)
     }
 
-    /// Gives a host a new boot ID and uptime.
+    /// Gives a host a new boot ID and uptime, and sets the speed of its oscillator.
     pub(crate) fn boot(&mut self, host: Host, now: Time, rate_ppm: u32, draws: KeyedRng) {
         let key = BOOT_KEY + u64::from(host);
         let (number, uptime) = match self.boots.get(&host) {
             Some(earlier) => (earlier.number + 1, BOOT_DURATION),
             None => (0, UPTIME + draws.below(UPTIME_SPREAD, key, u64::MAX)),
         };
+        let ticks = self.oscillator(host).read(now);
+        if rate_ppm != self.oscillator(host).rate_ppm {
+            let oscillator = Course {
+                rate_ppm,
+                ..Course::steady(now, ticks)
+            };
+            self.oscillators.insert(host, oscillator);
+        }
+
         let boot = Boot {
             number,
             id: draws.bytes(16, key, number),
-            uptime: Course {
-                rate_ppm,
-                ..Course::steady(now, uptime)
-            },
+            uptime: Course::steady(ticks, uptime),
         };
         self.boots.insert(host, boot);
     }
@@ -184,8 +211,11 @@ mod tests {
         assert_eq!(clocks.after(1, SECOND, 8 * SECOND), 11 * SECOND);
         assert_eq!(clocks.after(2, SECOND, 8 * SECOND), 9 * SECOND);
 
-        clocks.end_turn(1, 0, 1000);
-        assert_eq!(clocks.read(uptime, 1000), start + 1000);
+        assert_eq!(
+            clocks.read(Clock::Date(1), 10 * SECOND),
+            BEGINNING + 8 * SECOND
+        );
+        assert_eq!(clocks.end_of_turn(1, 0, 1000), 1250);
     }
 
     #[test]

@@ -51,8 +51,7 @@ impl Supervisor {
         let (began, now) = (self.kernel.now, self.clock.get());
         if now > began {
             let host = self.host_of_process(self.running.1);
-            self.kernel.clocks.end_turn(host, began, now);
-            self.kernel.now = now;
+            self.kernel.now = self.kernel.clocks.end_of_turn(host, began, now - began);
         }
         self.close_offer();
     }

@@ -42,7 +42,7 @@ pub(crate) struct FaultsTable {
     pub(crate) tolerates: Option<DownMax>,
     /// The largest jump of a clock.
     pub(crate) jump_max_ms: Option<NonZeroU32>,
-    /// In virtual time, monotonic clocks run this many percent fast or slow. Default: they are exact.
+    /// In virtual time, the clocks of nodes run this many percent fast or slow. Default: they are exact.
     #[cfg_attr(test, schemars(rename = "drift_percent", with = "Option<f64>"))]
     pub(crate) drift: Option<Drift>,
     /// Leases and timeouts that outages should outlast, besides those that are observed.

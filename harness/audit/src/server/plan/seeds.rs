@@ -87,7 +87,7 @@ impl Plan {
         }
     }
 
-    /// Returns the speed of each node's monotonic clock, in millionths of the true speed. Leases fail at the extremes, so
+    /// Returns the speed of each node's clocks, in millionths of the true speed. Leases fail at the extremes, so
     /// some clocks are as slow as the subject allows, and the others as fast.
     pub(crate) fn clock_rates_ppm(&self, seed: u64) -> Vec<u32> {
         let drift_ppm = self.settings.tables.faults.drift.map_or(0, |it| it.ppm);
@@ -114,7 +114,7 @@ impl Plan {
         let rates = rates
             .map(|(node, ppm)| format!("{node} at {}", f64::from(ppm) / f64::from(TRUE_RATE_PPM)));
         Some(format!(
-            "The monotonic clocks drifted: {}.",
+            "The clocks drifted: {}.",
             Vec::from_iter(rates).join(", ")
         ))
     }
