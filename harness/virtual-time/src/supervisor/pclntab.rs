@@ -137,21 +137,32 @@ fn bytes_at<'a>(program: &object::File<'a>, address: u64) -> Option<&'a [u8]> {
 impl<'a> Table<'a> {
     /// Returns `None` if the program has no table, or one in another format.
     pub(super) fn parse(program: &object::File<'a>) -> Option<Self> {
-        let is_table = |name: &str| name.ends_with(".gopclntab");
-        let section = program
+        // The C linker merges the table's section into another, so the table is found by its first bytes.
+        let sections = program
             .sections()
-            .find(|it| it.name().is_ok_and(is_table))?;
-        let bytes = section.data().ok()?;
-        let [magic, count, _, _, names, units, files, lists, functions] = pointers(bytes, 9)[..]
-        else {
+            .filter(|it| it.kind() != SectionKind::Text && it.address() != 0);
+        let mut starts = sections.flat_map(|section| {
+            let (address, bytes) = (section.address(), section.data().unwrap_or_default());
+            (0..bytes.len())
+                .step_by(8)
+                .map(move |at| (address + at as u64, &bytes[at..]))
+        });
+        starts.find_map(|(address, bytes)| Self::at(program, address, bytes))
+    }
+
+    /// Reads the table that begins with these bytes, if one does.
+    fn at(program: &object::File<'a>, address: u64, bytes: &'a [u8]) -> Option<Self> {
+        let magic = word(bytes, 0)?;
+        let layout = *LAYOUTS.iter().find(|it| it.magic as usize == magic)?;
+        // Two zeros, the quantum and the size of a pointer follow.
+        let [0, 0, _, 8] = bytes.get(4..8)? else {
+            return None;
+        };
+        let [_, count, _, _, names, units, files, lists, functions] = pointers(bytes, 9)[..] else {
             return None;
         };
 
-        let layout = *LAYOUTS.iter().find(|it| it.magic == magic as u32)?;
-        let module = module_data(
-            program,
-            [section.address(), section.address().checked_add(names)?],
-        )?;
+        let module = module_data(program, [address, address.checked_add(names)?])?;
         let part = |offset: u64| bytes.get(offset as usize..);
         let table = Self {
             layout,

@@ -62,21 +62,59 @@ pub(super) struct LockSite {
     pub(super) name: String,
 }
 
-fn is_library(function: &str) -> bool {
-    LIBRARIES.split(' ').any(|package| {
-        let rest = function.strip_prefix(package);
-        rest.is_some_and(|it| it.starts_with(['.', '/']))
-    })
+/// The packages whose inlined code is shown as the line that calls it.
+const LOCKING: [&str; 4] = ["sync", "sync/atomic", "internal/sync", "runtime"];
+
+/// Returns `example.org/store/log` for `example.org/store/log.(*File).Sync`.
+fn package_of(function: &str) -> &str {
+    // The arguments of a generic function may have paths too.
+    let name = function.split(['[', '(']).next().unwrap_or(function);
+    let last = name.rfind('/').unwrap_or(0);
+    name[last..].find('.').map_or(name, |at| &name[..last + at])
 }
 
-/// Returns the sites of a program, or `None` if it has neither a Go table that can be read nor a call of an unlock.
+fn is_within(package: &str, path: &str) -> bool {
+    let rest = package.strip_prefix(path);
+    rest.is_some_and(|it| it.is_empty() || it.starts_with('/'))
+}
+
+/// Returns whether a function belongs to a library, and not to one of the program's own modules.
+fn is_library(function: &str, own_modules: &[&str]) -> bool {
+    let package = package_of(function);
+    LOCKING.contains(&package)
+        || LIBRARIES
+            .split_whitespace()
+            .any(|it| is_within(package, it))
+            && !own_modules.iter().any(|it| is_within(package, it))
+}
+
+/// Returns the main module of a Go program, and the modules without a domain, which can only be local. Returns `None`
+/// for another program.
+fn own_modules<'a>(program: &object::File<'a>) -> Option<Vec<&'a str>> {
+    let information = program.section_by_name(".go.buildinfo")?.data().ok()?;
+    let lines = information
+        .split(|it| *it == b'\n')
+        .filter_map(|it| str::from_utf8(it).ok());
+    let module = |line: &'a str| match Vec::from_iter(line.split('\t'))[..] {
+        ["mod", path, ..] => Some(path),
+        ["dep", path, ..] if !path.split('/').next()?.contains('.') => Some(path),
+        _ => None,
+    };
+    Some(lines.filter_map(module).collect())
+}
+
+/// Returns the sites of a program, or `None` if it has none. In Go, the locks of the C code that cgo adds do not count.
 pub(super) fn find(bytes: &[u8]) -> Option<Vec<LockSite>> {
     let program = object::File::parse(bytes).ok()?;
     let base = program
         .segments()
         .find(|it| it.file_range().0 == 0)?
         .address();
-    go_sites(&program, base).or_else(|| pthread_sites(&program, base))
+    let sites = match own_modules(&program) {
+        Some(modules) => go_sites(&program, base, &modules),
+        None => pthread_sites(&program, base),
+    };
+    sites.filter(|it| !it.is_empty())
 }
 
 /// Returns the point of a site by its function, and its number in there.
@@ -86,7 +124,8 @@ fn point(function: &str, number: u64) -> u64 {
     digest.0
 }
 
-fn go_sites(program: &object::File<'_>, base: u64) -> Option<Vec<LockSite>> {
+fn go_sites(program: &object::File<'_>, base: u64, own_modules: &[&str]) -> Option<Vec<LockSite>> {
+    let is_library = |function: &str| is_library(function, own_modules);
     let table = Table::parse(program)?;
     let text = program.section_by_name(".text")?;
     let callee = |it: Function<'_>| Some((it.code.start, Callee::named(it.name)?));
@@ -107,7 +146,7 @@ fn go_sites(program: &object::File<'_>, base: u64) -> Option<Vec<LockSite>> {
                 offset: address - base,
                 point: point(function.name, number),
                 is_after,
-                name: describe(&table, &function, address, is_after),
+                name: describe(&table, &function, address, is_after, is_library),
             });
         }
     }
@@ -209,6 +248,7 @@ fn describe<'a>(
     function: &Function<'a>,
     address: u64,
     is_after: bool,
+    is_library: impl Fn(&str) -> bool,
 ) -> String {
     let verb = if is_after { "unlocking" } else { "locking" };
     let base_name = |path: &'a str| path.rsplit('/').next().unwrap_or(path);
@@ -249,7 +289,7 @@ mod tests {
         sites.into_iter().map(|it| it.name).collect()
     }
 
-    #[needs(go)]
+    #[needs(go, cc)]
     #[test]
     fn a_stripped_go_program_has_its_own_sites_with_their_lines() {
         let lines = [
@@ -265,11 +305,42 @@ mod tests {
             lines.map(|(line, un)| format!("{un}locking in main.(*server).put (locks.go:{line})"));
         expected.sort();
 
-        for mode in ["-buildmode=exe", "-buildmode=pie"] {
-            let mut found = sites(&["go", "build", mode, "-ldflags=-s -w"], "locks.go");
+        for (mode, linker) in [
+            ("exe", "internal"),
+            ("pie", "internal"),
+            ("pie", "external"),
+        ] {
+            let flags = [
+                format!("-buildmode={mode}"),
+                format!("-ldflags=-s -w -linkmode={linker}"),
+            ];
+            let mut found = sites(&["go", "build", &flags[0], &flags[1]], "locks.go");
             found.sort();
-            assert_eq!(found, expected, "{mode}");
+            assert_eq!(found, expected, "{flags:?}");
         }
+    }
+
+    #[test]
+    fn a_module_of_any_name_is_the_programs_own() {
+        let modules = ["log", "google.golang.org/grpc/examples"];
+        for (function, expected) in [
+            ("main.(*server).put", false),
+            ("log/store.(*File).Sync", false),
+            ("net.example.org/store.Put", false),
+            ("text%2ev2.Put", false),
+            ("google.golang.org/grpc/examples/kv.Put", false),
+            (
+                "example.org/kv.(*Map[go.shape.*net/http.Client]).Put",
+                false,
+            ),
+            ("google.golang.org/grpc.(*Server).Serve", true),
+            ("net/http.(*Server).Serve", true),
+            ("sync.(*Mutex).Unlock", true),
+            ("sync.OnceValue[go.shape.*example.org/kv.Map].func1", true),
+        ] {
+            assert_eq!(is_library(function, &modules), expected, "{function}");
+        }
+        assert!(is_library("sync.(*Mutex).Unlock", &["sync"]));
     }
 
     #[needs(cc)]
