@@ -20,6 +20,13 @@ runs:
         VERSION: ${{ inputs.version }}
         RELEASES: https://github.com/${{ inputs.repository }}/releases/download
       run: '"$GITHUB_ACTION_PATH/install.sh" "$RUNNER_TEMP/tribunal" >>"$GITHUB_PATH"'
+    # Virtual time needs user namespaces, which Ubuntu restricts. A runner of your own keeps its settings.
+    - if: runner.os == 'Linux' && runner.environment == 'github-hosted'
+      shell: bash
+      run: |
+        if command -v sudo >/dev/null; then
+          sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
+        fi
     - shell: bash
       env:
         COMMAND: ${{ inputs.command }}

@@ -395,13 +395,12 @@ fn failure_files(
     })
 }
 
-/// In a GitHub job, annotates the failures and appends the summary to that of the step.
+/// In a GitHub job, annotates the verdict and appends the summary to that of the step.
 fn tell_github(report: &Report<'_>, summary: &str) {
     if std::env::var_os("GITHUB_ACTIONS").is_some() {
-        report
-            .failures
-            .iter()
-            .for_each(|failure| crate::progress::workflow_command(&markdown::annotation(failure)));
+        for annotation in markdown::annotations(report) {
+            crate::progress::workflow_command(&annotation);
+        }
     }
     if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
         let file = OpenOptions::new().create(true).append(true).open(&path);

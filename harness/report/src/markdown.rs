@@ -1,5 +1,7 @@
 //! Renders a [`Report`] as Markdown, for the summary of a CI job or a pull request, and as GitHub annotations.
 
+use tribunal_engine::conclude::verdict::Status;
+
 use crate::escape;
 use crate::explanation::Explanation;
 use crate::pages::scene::capitalised;
@@ -68,21 +70,29 @@ pub fn render(report: &Report<'_>) -> String {
     text
 }
 
-/// Renders a failure as a workflow command, which GitHub shows as an annotation.
-pub fn annotation(failure: &Explanation<'_>) -> String {
+/// Renders workflow commands, which GitHub shows as annotations: one for each failure, or else one for a verdict that
+/// is no pass.
+pub fn annotations(report: &Report<'_>) -> Vec<String> {
+    if report.failures.is_empty() && !matches!(report.status, Status::Valid(_)) {
+        let title = format!("{}: {}", report.status, report.headline);
+        return vec![annotation(&title, &terminal::plain(report, Detail::Normal))];
+    }
+
+    let of_failure = |it: &Explanation<'_>| {
+        annotation(it.headline(), &terminal::plain_failure(it, Detail::Normal))
+    };
+    report.failures.iter().map(of_failure).collect()
+}
+
+fn annotation(title: &str, text: &str) -> String {
     let encoded = |text: &str| {
         text.replace('%', "%25")
             .replace('\r', "%0D")
             .replace('\n', "%0A")
     };
     // In a property, a comma or a colon would end the value.
-    let title = encoded(failure.headline())
-        .replace(',', "%2C")
-        .replace(':', "%3A");
-    format!(
-        "::error title={title}::{}",
-        encoded(&terminal::plain_failure(failure, Detail::Normal))
-    )
+    let title = encoded(title).replace(',', "%2C").replace(':', "%3A");
+    format!("::error title={title}::{}", encoded(text))
 }
 
 /// Escapes text, so that it cannot become markup, a link or a mention.

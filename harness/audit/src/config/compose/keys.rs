@@ -19,7 +19,7 @@ const READ: &str = "build cap_add command configs container_name depends_on depl
 
 /// Those that concern only the engine. Orphans are collected as with `init`.
 const WITHOUT_EFFECT: &str =
-    "annotations attach develop init label_file labels logging pull_policy";
+    "annotations attach develop init label_file labels logging pull_policy pull_refresh_after";
 
 /// The other keys of the specification.
 const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
