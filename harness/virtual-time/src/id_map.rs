@@ -103,10 +103,6 @@ impl<K: Copy + Ord + TryInto<usize>, V> IdMap<K, V> {
         self.entries.iter_mut().map(|(id, it)| (&*id, &mut **it))
     }
 
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &K> {
-        self.iter().map(|(id, _)| id)
-    }
-
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
         self.iter().map(|(_, value)| value)
     }

@@ -32,7 +32,7 @@ use tribunal_engine::plan::script::Script;
 const FILE: &str = "world.json";
 
 /// The version of a world. It is raised when the format changes, or the same programs run differently.
-const VERSION: u32 = 8;
+const VERSION: u32 = 9;
 
 /// The file beside the recipe with a checksum of each system call.
 const CHECKSUMS: &str = "checksums.bin";

@@ -97,9 +97,17 @@ impl Supervisor {
             .kernel
             .socket(id)
             .is_ok_and(|it| it.style == libc::SOCK_STREAM);
-        let wants_all = is_stream && flags & libc::MSG_WAITALL != 0 && !peeks;
+        let least = match self.kernel.socket(id) {
+            _ if !is_stream || peeks => 0,
+            _ if flags & libc::MSG_WAITALL != 0 => into.length(),
+            socket => socket?.low_water().min(into.length()),
+        };
         let mut done = self.progress(call);
         let message = loop {
+            // An error that follows some bytes is left for the next call.
+            if done > 0 && self.kernel.has_only_error(id) {
+                break Message::default();
+            }
             let message = match self.kernel.receive(id, into.length() - done, peeks) {
                 Ok(message) => message,
                 Err(Errno::EAGAIN) => return self.pause(call, done, block(self)),
@@ -109,11 +117,7 @@ impl Supervisor {
                 into.scatter(done, &message.bytes)?;
             }
             done += message.bytes.len();
-            if !wants_all
-                || done == into.length()
-                || message.bytes.is_empty()
-                || !message.passed.is_empty()
-            {
+            if done >= least || message.bytes.is_empty() || !message.passed.is_empty() {
                 break message;
             }
         };

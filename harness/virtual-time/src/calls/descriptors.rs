@@ -97,11 +97,22 @@ impl Supervisor {
             self.kernel.release(old.object);
         }
     }
+
+    /// Ends a call of `close`, without lingering any longer.
+    pub(crate) fn finish_close(&mut self, call: &Call) -> Reply {
+        self.detach(call.process, call.descriptor());
+        Reply::Kernel
+    }
 }
 
 pub(super) fn close(supervisor: &mut Supervisor, call: &Call, descriptor: RawFd) -> CallResult {
-    supervisor.detach(call.process, descriptor);
-    Ok(Reply::Kernel)
+    if let Some(id) = supervisor.object_of(call, descriptor)
+        && let Some(timeout) = supervisor.kernel.linger(id)
+        && let Ok(wait) = supervisor.wait_for_object(call, id, Some(timeout))
+    {
+        return Ok(wait);
+    }
+    Ok(supervisor.finish_close(call))
 }
 
 pub(super) fn close_range(
@@ -257,6 +268,7 @@ pub(super) fn ioctl(
 
     let write = |count: usize| argument.write(count as u32);
     let is_socket = supervisor.kernel.socket(id).is_ok();
+    let is_tcp = supervisor.kernel.socket(id).is_ok_and(|it| it.is_tcp());
     match u64::from(command) {
         libc::FIONBIO => {
             supervisor.kernel.object(id).nonblocking = argument.read()? != 0;
@@ -265,6 +277,7 @@ pub(super) fn ioctl(
         libc::FIONCLEX => return Ok(supervisor.set_closes_on_exec(call, descriptor, false)),
         libc::FIONREAD => write(match &supervisor.kernel.object(id).kind {
             Kind::Stream(stream) => stream.incoming.len(),
+            Kind::Tcp(_) => supervisor.kernel.connection(id).map_or(0, |it| it.unread()),
             Kind::Datagrams(datagrams) => {
                 datagrams.queue.front().map_or(0, |next| next.bytes.len())
             }
@@ -276,12 +289,13 @@ pub(super) fn ioctl(
             }
             _ => 0,
         })?,
-        libc::TIOCOUTQ if is_socket => write(
-            supervisor
-                .kernel
-                .stream(id)
-                .map_or(0, |it| supervisor.kernel.unsent(it)),
-        )?,
+        libc::TIOCOUTQ | libc::SIOCOUTQNSD if supervisor.kernel.listens(id) && is_tcp => {
+            return Err(Errno::EINVAL);
+        }
+        libc::TIOCOUTQ if is_socket => write(supervisor.kernel.queued(id))?,
+        libc::SIOCOUTQNSD if is_tcp => {
+            write(supervisor.kernel.connection(id).map_or(0, |it| it.unsent()))?
+        }
         libc::SIOCGIFNAME..=libc::SIOCGIFMAP if is_socket => {
             return supervisor.describe_device(call, id, command.into(), argument.cast());
         }

@@ -9,7 +9,7 @@ use zerocopy::IntoBytes;
 use super::sockets::socket_of;
 use super::{Call, CallResult, Reply};
 use crate::abi::{Timeval, parse};
-use crate::kernel::{BUFFER, KEEPALIVE, Link, ObjectId, Socket};
+use crate::kernel::{BUFFER, FIN_TIMEOUT, KEEPALIVE, ObjectId, SYN_RETRIES, Socket};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
@@ -20,6 +20,9 @@ enum Values {
     Between(i32, i32),
 }
 use Values::{Between, Flag};
+
+/// Half of the largest receive buffer that Linux gives to TCP.
+const LOW_WATER_MAX: i32 = 3 << 20;
 
 const ANY: Values = Between(i32::MIN, i32::MAX);
 const NATURAL: Values = Between(0, i32::MAX);
@@ -48,6 +51,12 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
         KEEPALIVE[2],
     ),
     (IPPROTO_TCP, libc::TCP_USER_TIMEOUT, NATURAL, 0),
+    (IPPROTO_TCP, libc::TCP_SYNCNT, Between(1, 127), SYN_RETRIES),
+    (IPPROTO_TCP, libc::TCP_LINGER2, ANY, FIN_TIMEOUT),
+    (IPPROTO_TCP, libc::TCP_WINDOW_CLAMP, ANY, 0),
+    (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT, ANY, 0),
+    (IPPROTO_TCP, libc::TCP_NODELAY, Flag, 0),
+    (SOL_SOCKET, libc::SO_RCVLOWAT, ANY, 1),
     (IPPROTO_IP, libc::IP_FREEBIND, Flag, 0),
     (IPPROTO_IP, libc::IP_RECVERR, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_RECVERR, Flag, 0),
@@ -58,19 +67,15 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
     (IPPROTO_IP, libc::IP_RECVTOS, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_RECVHOPLIMIT, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_RECVTCLASS, Flag, 0),
-    // Only the default is supported.
-    (SOL_SOCKET, libc::SO_RCVLOWAT, Between(0, 1), 1),
     // These affect only what a world does not have: segments, routers, broadcasts and urgent data.
     (SOL_SOCKET, libc::SO_BROADCAST, Flag, 0),
     (SOL_SOCKET, libc::SO_DONTROUTE, Flag, 0),
     (SOL_SOCKET, libc::SO_OOBINLINE, Flag, 0),
     (SOL_SOCKET, libc::SO_PRIORITY, ANY, 0),
     (SOL_SOCKET, libc::SO_INCOMING_CPU, ANY, 0),
-    (IPPROTO_TCP, libc::TCP_NODELAY, Flag, 0),
     (IPPROTO_TCP, libc::TCP_CORK, Flag, 0),
     (IPPROTO_TCP, libc::TCP_QUICKACK, Flag, 1),
     (IPPROTO_TCP, libc::TCP_MAXSEG, Between(0, 32_767), 536),
-    (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT, ANY, 0),
     (IPPROTO_TCP, libc::TCP_FASTOPEN, NATURAL, 0),
     (IPPROTO_TCP, libc::TCP_NOTSENT_LOWAT, ANY, 0),
     (IPPROTO_IP, libc::IP_TOS, ANY, 0),
@@ -131,6 +136,26 @@ fn integer(
     }
 }
 
+/// Returns the value that Linux stores for a valid one.
+fn rounded(option: (i32, i32), value: i32) -> i32 {
+    match (option, value) {
+        ((SOL_SOCKET, libc::SO_RCVLOWAT), ..0) => LOW_WATER_MAX,
+        ((SOL_SOCKET, libc::SO_RCVLOWAT), _) => value.clamp(1, LOW_WATER_MAX),
+        ((IPPROTO_TCP, libc::TCP_LINGER2), 0) => FIN_TIMEOUT,
+        ((IPPROTO_TCP, libc::TCP_LINGER2), _) => value.clamp(-1, 120),
+        ((IPPROTO_TCP, libc::TCP_WINDOW_CLAMP), 0) => 0,
+        ((IPPROTO_TCP, libc::TCP_WINDOW_CLAMP), _) => value.max(1152),
+        // It ends at a retransmission of the SYN-ACK: after 1 s, 3 s, 7 s and so on.
+        ((IPPROTO_TCP, libc::TCP_DEFER_ACCEPT), _) => {
+            (value.clamp(0, 127).cast_unsigned() + 1)
+                .next_power_of_two()
+                .cast_signed()
+                - 1
+        }
+        _ => value,
+    }
+}
+
 pub(super) fn setsockopt(
     supervisor: &mut Supervisor,
     call: &Call,
@@ -184,10 +209,10 @@ pub(super) fn setsockopt(
                 .kernel
                 .socket_mut(id)?
                 .options
-                .insert(option, value);
-            supervisor.kernel.check_timeouts(id);
+                .insert(option, rounded(option, value));
         }
     }
+    supervisor.kernel.apply_options(id);
     Ok(Reply::Result(0))
 }
 
@@ -227,7 +252,7 @@ pub(super) fn getsockopt(
         (IPPROTO_IP, libc::IP_OPTIONS) if socket.is_internet() => Vec::new(),
         // The state, and zeros for the statistics.
         (IPPROTO_TCP, libc::TCP_INFO) if socket.is_tcp() => {
-            [&[tcp_state(supervisor, id)][..], &[0; 231]].concat()
+            [&[supervisor.kernel.tcp_state(id) as u8][..], &[0; 231]].concat()
         }
         _ => {
             let set = socket.option(level, name);
@@ -246,20 +271,5 @@ fn protocol(socket: &Socket) -> i32 {
         _ if !socket.is_internet() => 0,
         libc::SOCK_STREAM => IPPROTO_TCP,
         _ => libc::IPPROTO_UDP,
-    }
-}
-
-pub(super) const TCP_CLOSED: u8 = 7;
-
-/// Returns Linux's number for the state of a TCP socket.
-pub(super) fn tcp_state(supervisor: &Supervisor, id: ObjectId) -> u8 {
-    let stream = supervisor.kernel.stream(id);
-    match stream.map(|stream| (stream.link, stream.ended)) {
-        // ESTABLISHED, SYN_SENT, CLOSE_WAIT and LISTEN.
-        Some((Link::Open, false)) => 1,
-        Some((Link::Connecting, _)) => 2,
-        Some((Link::Open, true)) => 8,
-        None if supervisor.kernel.listens(id) => 10,
-        _ => TCP_CLOSED,
     }
 }

@@ -6,11 +6,10 @@ use std::fs;
 use nix::libc;
 
 use super::addresses::octets;
-use super::options::{TCP_CLOSED, tcp_state};
 use super::time::TICK;
 use super::{Call, CallResult, Reply, limits};
 use crate::arch::{MACHINE, instructions};
-use crate::kernel::{Address, SECOND, Time};
+use crate::kernel::{Address, SECOND, TcpState, Time};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 use crate::supervisor::mounts::{LISTED, NAME};
@@ -153,8 +152,8 @@ impl Supervisor {
             objects.filter(|(_, object)| ports_of(object.host) == ports_of(self.host_of(call)));
         let lines = own.filter_map(|(id, object)| {
             let socket = object.socket.as_ref().filter(|it| it.is_tcp() && it.domain == domain)?;
-            let state = Some(tcp_state(self, id)).filter(|state| *state != TCP_CLOSED)?;
-            let other = self.kernel.stream(id).map_or_else(|| socket.wildcard(), |it| it.other.clone());
+            let state = Some(self.kernel.tcp_state(id)).filter(|state| *state != TcpState::Closed)? as u8;
+            let other = self.kernel.addresses(id).map_or_else(|| socket.wildcard(), |[_, other]| other.clone());
             let (own, other) = (place(&self.kernel.own_address(id).ok()?)?, place(&other)?);
             Some(format!("   0: {own} {other} {state:02X} 00000000:00000000 00:00000000 00000000  1000        0 {id} 1 0000000000000000 20 4 30 10 -1\n"))
         });

@@ -11,7 +11,7 @@ use nix::libc;
 use super::addresses::{destination, encode, new_name, read, write_address};
 use super::{Call, CallResult, Reply, check_flags};
 use crate::abi::SockaddrNl;
-use crate::kernel::{Address, Link, ObjectId, Socket};
+use crate::kernel::{Address, ObjectId, Socket};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
@@ -156,7 +156,9 @@ pub(super) fn connect(
     };
 
     let waits = !supervisor.kernel.object(id).nonblocking;
-    if call.again.is_none() || supervisor.kernel.stream(id).is_none() {
+    let socket = supervisor.kernel.socket(id)?;
+    let is_first = !(socket.is_connecting || socket.is_tcp() && call.again.is_some());
+    if is_first {
         let begun = supervisor.kernel.connect(id, &to);
         supervisor.note_connection(call, id, &to, begun);
         match begun {
@@ -164,21 +166,16 @@ pub(super) fn connect(
                 let listener = supervisor.kernel.local_receiver(id, &to)?;
                 return supervisor.wait_for_object(call, listener, timeout);
             }
-            Err(Errno::EALREADY) if waits => {}
-            Err(Errno::EISCONN) if supervisor.kernel.socket(id)?.is_connecting => {}
             begun => begun?,
         }
     }
 
-    let link = supervisor.kernel.stream(id).map(|stream| stream.link);
-    supervisor.kernel.socket_mut(id)?.is_connecting = link == Some(Link::Connecting);
-    match link {
-        Some(Link::Connecting) if !waits => Err(Errno::EINPROGRESS),
-        Some(Link::Connecting) => supervisor
+    match supervisor.kernel.finish_connecting(id) {
+        Err(Errno::EALREADY) if waits => supervisor
             .wait_for_object(call, id, timeout)
             .or(Err(Errno::EINPROGRESS)),
-        Some(Link::Refused) => Err(supervisor.kernel.forget_attempt(id)),
-        _ => Ok(Reply::Result(0)),
+        Err(Errno::EALREADY) if is_first => Err(Errno::EINPROGRESS),
+        result => result.map(|()| Reply::Result(0)),
     }
 }
 
@@ -208,8 +205,8 @@ pub(super) fn accept4(
         }
         accepted => accepted?,
     };
-    if let Some(stream) = supervisor.kernel.stream(accepted) {
-        let other = encode(&stream.other, supervisor.kernel.socket(id)?.domain);
+    if let Some([_, other]) = supervisor.kernel.addresses(accepted) {
+        let other = encode(other, supervisor.kernel.socket(id)?.domain);
         write_address(&other, address, length)
             .inspect_err(|_| supervisor.kernel.release(accepted))?;
     }
@@ -260,10 +257,11 @@ pub(super) fn getpeername(
 ) -> CallResult {
     let id = socket_of(supervisor, call, descriptor)?;
     let kernel = &supervisor.kernel;
-    let stream = kernel
-        .stream(id)
-        .filter(|it| it.link == Link::Open || it.other.is_local());
-    let other = stream.map(|stream| &stream.other);
+    let is_connected = kernel.stream(id).is_some() || kernel.tcp_state(id).is_open();
+    let other = kernel
+        .addresses(id)
+        .filter(|_| is_connected)
+        .map(|[_, other]| other);
     let other = other.or_else(|| kernel.datagrams(id)?.other.as_ref());
     let other = encode(other.ok_or(Errno::ENOTCONN)?, kernel.socket(id)?.domain);
     write_address(&other, address, length)?;

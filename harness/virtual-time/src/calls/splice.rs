@@ -35,8 +35,10 @@ fn end(
         return Ok(End::File(file.into(), offset_at));
     };
     match supervisor.kernel.find(id).map(|object| &object.kind) {
-        Some(Kind::Pipe(_) | Kind::Stream(_)) if offset_at.is_null() => Ok(End::Object(id)),
-        Some(Kind::Pipe(_) | Kind::Stream(_)) => Err(Errno::ESPIPE),
+        Some(Kind::Pipe(_) | Kind::Stream(_) | Kind::Tcp(_)) if offset_at.is_null() => {
+            Ok(End::Object(id))
+        }
+        Some(Kind::Pipe(_) | Kind::Stream(_) | Kind::Tcp(_)) => Err(Errno::ESPIPE),
         Some(Kind::Unconnected) => Err(Errno::ENOTCONN),
         _ => Err(Errno::EINVAL),
     }

@@ -1,14 +1,14 @@
 //! How a socket listens, connects and closes.
 //!
 //! For example, a server binds port 2379 and listens. A client on the same host connects to 127.0.0.1:2379, and gets
-//! port 32769 for its own end. The kernel finds the listener when the request [arrives](super::travel).
+//! port 32769 for its own end. From then on, it is a matter of [TCP](super::tcp).
 
 use std::collections::VecDeque;
 
 use nix::errno::Errno;
-use nix::libc;
 
-use super::{Address, Kernel, Kind, Link, NOWHERE, ObjectId, Packet, Socket, Stream};
+use super::{Address, Kernel, Kind, NOWHERE, ObjectId, Socket, Stream, TcpState};
+use crate::hosts::Host;
 
 /// Linux's default for `net.core.somaxconn`.
 const BACKLOG_MAX: usize = 4096;
@@ -22,9 +22,7 @@ impl Kernel {
             if let Ok(datagrams) = self.datagrams_mut(end) {
                 (datagrams.other, datagrams.peer) = (Some(Address::UNNAMED), Some(peer));
             } else {
-                let mut stream =
-                    Stream::new(Link::Open, Address::UNNAMED, Address::UNNAMED, self.now);
-                stream.peer = Some(peer);
+                let stream = Stream::new(peer, [Address::UNNAMED; 2], NOWHERE);
                 self.object(end).kind = Kind::Stream(stream);
             }
         }
@@ -46,20 +44,21 @@ impl Kernel {
         if self.socket(id)?.bound.is_none() {
             return Err(Errno::EINVAL);
         }
-        if self.has_peer_thread(id) {
+        if self.has_rival(id) {
             return Err(Errno::EADDRINUSE);
         }
 
         self.object(id).kind = Kind::Listener {
             backlog: wanted,
             arrived: VecDeque::new(),
+            handshakes: Vec::new(),
         };
         Ok(())
     }
 
     pub(super) fn is_backlog_full(&self, listener: ObjectId) -> bool {
         let kind = self.find(listener).map(|object| &object.kind);
-        matches!(kind, Some(Kind::Listener { backlog, arrived }) if arrived.len() > *backlog)
+        matches!(kind, Some(Kind::Listener { backlog, arrived, .. }) if arrived.len() > *backlog)
     }
 
     /// Returns the address that the receiver at `to` sees for an Internet socket, which is bound if necessary.
@@ -92,43 +91,88 @@ impl Kernel {
         Ok(receiver)
     }
 
-    /// Begins to connect a socket. Its link is `Connecting` until an answer arrives.
+    /// Connects a Unix socket, or begins to connect a TCP socket.
     ///
     /// # Errors
     ///
     /// `EAGAIN` if the backlog of a Unix socket is full.
     pub(crate) fn connect(&mut self, id: ObjectId, to: &Address) -> Result<(), Errno> {
-        match self.stream(id).map(|stream| stream.link) {
-            Some(Link::Connecting) => return Err(Errno::EALREADY),
-            Some(Link::Refused) => return Err(self.forget_attempt(id)),
-            Some(Link::Open | Link::Reset) => return Err(Errno::EISCONN),
-            None if self.listens(id) => return Err(Errno::EISCONN),
-            None => {}
+        if !matches!(self.object(id).kind, Kind::Unconnected) {
+            return Err(Errno::EISCONN);
+        }
+        if !to.is_local() {
+            return self.connect_tcp(id, to.as_destination());
         }
 
-        let mut to = to.as_destination();
-        let own = if to.is_local() {
-            let listener = self.local_receiver(id, &to)?;
-            if !self.listens(listener) {
-                return Err(Errno::ECONNREFUSED);
-            }
-            if self.is_backlog_full(listener) {
-                return Err(Errno::EAGAIN);
-            }
-            to = self.own_address(listener)?;
-            self.own_address(id)?
-        } else {
-            self.source(id, &to)?
-        };
-        self.object(id).kind = Kind::Stream(Stream::new(Link::Connecting, own, to, self.now));
-        self.send(id, Packet::Connect { from: id });
+        let listener = self.local_receiver(id, to)?;
+        if !self.listens(listener) {
+            return Err(Errno::ECONNREFUSED);
+        }
+        if self.is_backlog_full(listener) {
+            return Err(Errno::EAGAIN);
+        }
+
+        // The new socket inherits the listener's options.
+        let mut socket = self.socket(listener)?.clone();
+        let client = self.socket_mut(id)?;
+        (client.peer_process, socket.peer_process) = (Some(socket.process), Some(client.process));
+        let (own, other) = (self.own_address(id)?, self.own_address(listener)?);
+        let server = Stream::new(id, [other.clone(), own.clone()], self.host_of(id));
+        let accepted = self.enqueue_connection(listener, socket, Kind::Stream(server));
+        self.object(id).kind =
+            Kind::Stream(Stream::new(accepted, [own, other], self.host_of(listener)));
+        self.change(id);
         Ok(())
     }
 
-    /// Returns why an attempt to connect has failed, and lets the socket try again.
-    pub(crate) fn forget_attempt(&mut self, id: ObjectId) -> Errno {
-        self.object(id).kind = Kind::Unconnected;
-        self.take_error(id).err().unwrap_or(Errno::ECONNABORTED)
+    /// Reports the result of a socket's attempt to connect, once. After a failure, the socket can try again.
+    ///
+    /// # Errors
+    ///
+    /// `EALREADY` if there is none yet.
+    pub(crate) fn finish_connecting(&mut self, id: ObjectId) -> Result<(), Errno> {
+        let state = self.tcp_state(id);
+        if state == TcpState::SynSent {
+            return Err(Errno::EALREADY);
+        }
+
+        self.socket_mut(id)?.is_connecting = false;
+        if state == TcpState::Closed && self.socket(id)?.is_tcp() {
+            self.disconnect_tcp(id);
+            return self.take_error(id).and(Err(Errno::ECONNABORTED));
+        }
+        Ok(())
+    }
+
+    /// Creates the socket of a new connection, which `accept` will return.
+    pub(super) fn enqueue_connection(
+        &mut self,
+        listener: ObjectId,
+        socket: Socket,
+        kind: Kind,
+    ) -> ObjectId {
+        let accepted = self.create_socket(socket, self.host_of(listener));
+        self.object(accepted).kind = kind;
+        self.ports.share(listener, accepted);
+        if let Kind::Listener { arrived, .. } = &mut self.object(listener).kind {
+            arrived.push_back(accepted);
+        }
+        self.change(listener);
+        accepted
+    }
+
+    /// Returns both addresses of a connection: the socket's own, and the other.
+    pub(crate) fn addresses(&self, id: ObjectId) -> Option<[&Address; 2]> {
+        let local = || self.stream(id).map(|it| [&it.own, &it.other]);
+        self.endpoint(id)
+            .map(|it| [&it.own, &it.other])
+            .or_else(local)
+    }
+
+    /// Returns the host at the other end of a connection.
+    pub(crate) fn other_host(&self, id: ObjectId) -> Option<Host> {
+        let local = || self.stream(id).map(|it| it.other_host);
+        self.endpoint(id).map(|it| it.link.1).or_else(local)
     }
 
     /// Accepts a connection that has arrived.
@@ -161,12 +205,14 @@ impl Kernel {
         writing: bool,
     ) -> Result<(), Errno> {
         let is_internet = self.socket(id)?.is_internet();
+        let state = self.tcp_state(id);
+        self.socket_mut(id)?.is_connecting &= state == TcpState::Closed;
         self.change(id);
         match &mut self.object(id).kind {
             Kind::Listener { arrived, .. } if reading => {
                 let arrived = std::mem::take(arrived);
                 self.object(id).kind = Kind::Unconnected;
-                self.reset_unaccepted(arrived);
+                self.stop_listening(id, arrived);
             }
             Kind::Listener { .. } => {}
             Kind::Datagrams(datagrams) => {
@@ -176,186 +222,32 @@ impl Kernel {
                     return Err(Errno::ENOTCONN);
                 }
             }
-            Kind::Stream(stream) if stream.link == Link::Connecting => {
-                self.break_connection(id, Errno::ECONNRESET);
+            Kind::Stream(_) => self.shut_down_stream(id, reading, writing),
+            Kind::Tcp(_) if state == TcpState::SynSent => {
+                self.disconnect_tcp(id);
+                self.set_error(id, Errno::ECONNRESET);
             }
-            Kind::Stream(stream) if stream.link == Link::Open => {
-                stream.ended |= reading;
-                let (ends, peer) = (writing && !stream.finished, stream.peer);
-                stream.finished |= writing;
-                if ends && stream.half_open_since.is_some() {
-                    self.travel(id, Packet::Reset, self.now + 1);
-                } else if ends {
-                    self.send(id, Packet::End);
-                }
-                if let Some(peer) = peer.filter(|_| reading && !is_internet) {
-                    self.finish(peer);
-                }
+            Kind::Tcp(_) => self.shut_down_tcp(id, reading, writing)?,
+            _ if is_internet => {
+                self.socket_mut(id)?.is_read_shut |= reading;
+                return Err(Errno::ENOTCONN);
             }
-            _ if is_internet => return Err(Errno::ENOTCONN),
             _ => {}
         }
         Ok(())
     }
 
-    /// Makes the writes of a Unix socket fail, because the other side reads no more.
-    fn finish(&mut self, id: ObjectId) {
-        if let Some(stream) = self.stream_mut(id) {
-            stream.finished = true;
-            self.change(id);
-        }
-    }
-
-    pub(super) fn reset_unaccepted(&mut self, arrived: VecDeque<ObjectId>) {
+    /// Resets the connections that a listener has not accepted.
+    pub(super) fn stop_listening(&mut self, listener: ObjectId, arrived: VecDeque<ObjectId>) {
+        self.forget_handshakes(listener);
         for connection in arrived {
+            if let Some(client) = self.stream(connection).map(|it| it.peer) {
+                self.set_error(client, Errno::ECONNRESET);
+            }
             if let Ok(socket) = self.socket_mut(connection) {
                 socket.linger = Some(0);
             }
             self.release(connection);
         }
-    }
-
-    /// Tells the other side that this end is closed.
-    pub(super) fn hang_up(&mut self, socket: &Socket, stream: Stream) {
-        if let Some(peer) = stream.peer.filter(|_| stream.link == Link::Open) {
-            // If a connection is closed while it has unread bytes, it is reset.
-            let is_lost = !stream.incoming.is_empty() || socket.linger == Some(0);
-            let at = self.arrival(&stream, 0);
-            if is_lost {
-                self.abort(peer, at);
-            } else {
-                self.travel(peer, Packet::End, at);
-            }
-            if socket.domain == libc::AF_UNIX {
-                self.finish(peer);
-            }
-        }
-        for record in stream.records {
-            self.drop_passed(record.passed);
-        }
-    }
-}
-
-#[cfg(test)]
-pub(super) mod tests {
-    use super::*;
-    use crate::hosts::Host;
-    use crate::kernel::{SECOND, ready};
-
-    pub(in crate::kernel) fn at(ip: u32, port: u16) -> Address {
-        let ip = std::net::Ipv4Addr::from_bits(ip).into();
-        Address::Internet { ip, port }
-    }
-
-    pub(in crate::kernel) fn socket(kernel: &mut Kernel, style: i32, host: Host) -> ObjectId {
-        let id = kernel.create_socket(Socket::new(libc::AF_INET, style, 2), host);
-        kernel.hold(id);
-        id
-    }
-
-    /// Returns a client and a server that are connected to each other.
-    fn connected() -> (Kernel, ObjectId, ObjectId) {
-        connected_between(NOWHERE, NOWHERE)
-    }
-
-    /// Returns a client on one host and a server on another, connected to each other.
-    pub(in crate::kernel) fn connected_between(
-        client_host: Host,
-        server_host: Host,
-    ) -> (Kernel, ObjectId, ObjectId) {
-        let mut kernel = Kernel::new(1);
-        let listener = socket(&mut kernel, libc::SOCK_STREAM, server_host);
-        let client = socket(&mut kernel, libc::SOCK_STREAM, client_host);
-        kernel.bind(listener, at(0, 80)).unwrap();
-        kernel.listen(listener, 8).unwrap();
-        kernel.connect(client, &at(0, 80)).unwrap();
-        assert_eq!(
-            kernel.accept(listener),
-            Err(Errno::EAGAIN),
-            "still on its way"
-        );
-        settle(&mut kernel);
-        let server = kernel.accept(listener).unwrap();
-        kernel.hold(server);
-        (kernel, client, server)
-    }
-
-    pub(in crate::kernel) fn settle(kernel: &mut Kernel) {
-        while kernel.next_event() != super::super::NEVER {
-            kernel.now = kernel.next_event();
-            kernel.advance();
-        }
-    }
-
-    #[test]
-    fn bytes_arrive_later_and_in_their_order() {
-        let (mut kernel, client, server) = connected();
-        kernel.write(client, b"one ").unwrap();
-        kernel.write(client, b"two").unwrap();
-        assert_eq!(kernel.read(server, 9), Err(Errno::EAGAIN));
-        settle(&mut kernel);
-        assert_eq!(kernel.read(server, 9), Ok(b"one two".to_vec()));
-
-        kernel.release(client);
-        settle(&mut kernel);
-        assert_eq!(kernel.read(server, 9), Ok(Vec::new()), "the end");
-        assert_eq!(kernel.write(server, b"?"), Ok(1));
-        settle(&mut kernel);
-        assert_eq!(kernel.write(server, b"?"), Err(Errno::EPIPE), "reset");
-    }
-
-    #[test]
-    fn nobody_listens() {
-        let mut kernel = Kernel::new(1);
-        let client = socket(&mut kernel, libc::SOCK_STREAM, NOWHERE);
-        kernel.connect(client, &at(0, 81)).unwrap();
-        settle(&mut kernel);
-        assert_ne!(kernel.ready(client) & ready::ERROR, 0);
-        assert_eq!(kernel.write(client, b"?"), Err(Errno::ECONNREFUSED));
-    }
-
-    #[test]
-    fn closing_with_bytes_unread_resets_the_connection() {
-        let (mut kernel, client, server) = connected();
-        kernel.write(client, b"never read").unwrap();
-        settle(&mut kernel);
-        kernel.release(server);
-        settle(&mut kernel);
-        assert_eq!(kernel.read(client, 9), Err(Errno::ECONNRESET));
-        assert_eq!(kernel.write(client, b"x"), Err(Errno::EPIPE));
-    }
-
-    /// Bytes in flight count too. A writer that had to wait because of them is told when there is room.
-    #[test]
-    fn a_connection_is_full_until_somebody_reads() {
-        let (mut kernel, client, server) = connected();
-        let much = vec![7; 8 << 20];
-        assert_eq!(kernel.write(client, &much), Ok(2 << 20));
-        settle(&mut kernel);
-        assert_eq!(kernel.write(client, &much), Ok(128 << 10));
-        assert_eq!(kernel.write(client, b"x"), Err(Errno::EAGAIN));
-        kernel.take_changed();
-        kernel.read(server, much.len()).unwrap();
-        assert!(kernel.take_changed().contains(&client));
-        kernel.write(client, b"x").unwrap();
-    }
-
-    #[test]
-    fn keepalive_breaks_an_idle_connection_across_a_cut() {
-        let (mut kernel, client, server) = connected_between(1, 2);
-        kernel.socket_mut(client).unwrap().options.extend([
-            ((libc::SOL_SOCKET, libc::SO_KEEPALIVE), 1),
-            ((libc::IPPROTO_TCP, libc::TCP_KEEPIDLE), 10),
-            ((libc::IPPROTO_TCP, libc::TCP_KEEPINTVL), 5),
-            ((libc::IPPROTO_TCP, libc::TCP_KEEPCNT), 3),
-        ]);
-        kernel.now = 12 * SECOND;
-        kernel.cut([(1, 2)]);
-        settle(&mut kernel);
-        assert_eq!(kernel.now / SECOND, 35);
-        assert_eq!(kernel.read(client, 9), Err(Errno::ETIMEDOUT));
-        assert_eq!(kernel.read(server, 9), Err(Errno::EAGAIN));
-        kernel.cut([]);
-        assert_eq!(kernel.read(server, 9), Err(Errno::ECONNRESET));
     }
 }

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::travel::{FAR, NEAR};
+use super::network::{FAR, NEAR};
 use super::{Address, Event, Kernel, Kind, Message, NOWHERE, ObjectId, ready};
 use crate::containers::NAME_SERVER;
 use crate::hosts::Host;
@@ -202,6 +202,7 @@ impl Kernel {
             }
             self.plan(self.now + latency + late, Event::Datagram(datagram.clone()));
         }
+        self.renew_write_edge(id);
         Ok(message.bytes.len())
     }
 

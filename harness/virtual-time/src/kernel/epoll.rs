@@ -160,6 +160,26 @@ impl Kernel {
         Ok(())
     }
 
+    /// Reports an object again to the sets that wait to write to it. Linux does so whenever a datagram has left.
+    pub(super) fn renew_write_edge(&mut self, id: ObjectId) {
+        for set in self.object(id).watchers.clone() {
+            let Ok(epoll) = self.epoll(set) else {
+                continue;
+            };
+            let mut is_renewed = false;
+            for descriptor in epoll.descriptors.get(&id).into_iter().flatten() {
+                let interest = epoll.interests.get_mut(&(*descriptor, id));
+                if let Some(interest) = interest.filter(|it| it.events & ready::WRITE != 0) {
+                    (interest.seen, is_renewed) = (0, true);
+                }
+            }
+            if is_renewed {
+                epoll.note_change(id);
+                self.change(set);
+            }
+        }
+    }
+
     /// Returns up to `most` events, each with the program's value for it.
     pub(crate) fn report(&mut self, set: ObjectId, most: usize) -> Result<Vec<(u32, u64)>, Errno> {
         let epoll = self.epoll(set)?;

@@ -114,14 +114,18 @@ impl Kernel {
         id.map_or((NOWHERE, 0), owner)
     }
 
-    /// Adds bytes that are written to a connection to the journal.
-    pub(super) fn note_sent(&mut self, id: ObjectId, bytes: &[u8]) -> Ticket {
-        let stream = self.stream(id).filter(|_| self.journal.is_on)?;
-        let receiver = (stream.other_host, self.owner_of(stream.peer).1);
-        let sender = self.owner_of(Some(id));
-        let is_local = stream.other.is_local();
-        let ends = [sender, if is_local { sender } else { receiver }];
+    /// Adds bytes that are written to a TCP connection to the journal. `to` is the other end's host and socket.
+    pub(super) fn note_sent(
+        &mut self,
+        id: ObjectId,
+        to: (Host, Option<ObjectId>),
+        bytes: &[u8],
+    ) -> Ticket {
+        if !self.journal.is_on {
+            return None;
+        }
 
+        let ends = [self.owner_of(Some(id)), (to.0, self.owner_of(to.1).1)];
         let index = self.journal.sent(self.now, ends, bytes)?;
         self.journal.entries[index].connection = id;
         Some(index)

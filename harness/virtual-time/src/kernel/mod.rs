@@ -11,25 +11,21 @@ mod connection;
 mod datagram;
 mod epoll;
 mod futex;
-mod hold;
 mod journal;
 mod message;
 mod names;
 mod network;
 mod object_id;
-mod packet;
 mod pipe;
 mod ports;
 mod power;
 pub(crate) mod ready;
-mod retransmission;
 mod semaphores;
 mod socket;
 mod stream;
+mod tcp;
 mod time;
-mod timeouts;
 mod timer;
-mod travel;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem::take;
@@ -45,13 +41,13 @@ use journal::{Journal, Ticket};
 pub(crate) use message::{Message, Passed};
 pub(crate) use network::Network;
 pub(crate) use object_id::ObjectId;
-pub(crate) use packet::Packet;
 pub(crate) use pipe::{PipeEnd, PipeId};
 pub(crate) use semaphores::Semaphore;
 pub(crate) use socket::{BUFFER, Socket};
-pub(crate) use stream::{Link, Stream};
+pub(crate) use stream::Stream;
+use tcp::EndpointId;
+pub(crate) use tcp::{FIN_TIMEOUT, KEEPALIVE, SYN_RETRIES, State as TcpState};
 pub(crate) use time::{CALL, NEVER, SECOND, Time};
-pub(crate) use timeouts::KEEPALIVE;
 pub(crate) use timer::{Alarm, Schedule, Timer};
 
 use crate::draw::{self, KeyedRng};
@@ -91,8 +87,13 @@ pub(crate) enum Kind {
         backlog: usize,
         /// Connections that were not accepted yet.
         arrived: VecDeque<ObjectId>,
+        /// Connections whose handshakes may be going on.
+        handshakes: Vec<EndpointId>,
     },
+    /// A Unix socket that is connected.
     Stream(Stream),
+    /// A TCP socket that is connected, or has tried to be.
+    Tcp(EndpointId),
     Datagrams(Datagrams),
     Pipe(PipeEnd),
     /// An inotify instance, with the events that were not read yet.
@@ -126,18 +127,17 @@ pub(crate) enum Kind {
 /// A process, and the number of an alarm that it has set.
 type AlarmId = (i32, i32);
 
+/// The time of an event, and its number.
+type EventKey = (Time, u64);
+
 /// Something that happens at a certain time.
 #[derive(Debug)]
 enum Event {
-    Arrives {
-        at: ObjectId,
-        packet: Packet,
-    },
+    Packet(tcp::Packet),
     Datagram(datagram::InTransit),
-    /// A connection may have timed out.
-    Timeout(ObjectId),
-    /// The packets that a cut has held back for this receiver are sent again.
-    Retransmission(ObjectId),
+    TcpTimer(EndpointId),
+    /// A client has had no answer to this many requests for the link address of its server.
+    ArpTimeout(EndpointId, u32),
     Expires(ObjectId),
     Alarm(AlarmId),
 }
@@ -148,14 +148,15 @@ pub(crate) struct Kernel {
     pub(crate) now: Time,
     objects: IdMap<ObjectId, Object>,
     last_object: ObjectId,
-    events: BTreeMap<(Time, u64), Event>,
+    events: BTreeMap<EventKey, Event>,
     last_event: u64,
     changed: Vec<ObjectId>,
     ports: ports::Ports,
     pipes: BTreeMap<PipeId, pipe::Pipe>,
     latencies: KeyedRng,
     pub(crate) network: Network,
-    retransmissions: retransmission::Retransmissions,
+    endpoints: IdMap<EndpointId, tcp::Endpoint>,
+    last_endpoint: EndpointId,
     pub(crate) journal: Journal,
     pub(crate) clocks: Clocks,
     pub(crate) semaphores: semaphores::Semaphores,
@@ -176,7 +177,8 @@ impl Kernel {
             pipes: BTreeMap::new(),
             latencies: KeyedRng::new(seed, draw::Domain::Latency),
             network: Network::default(),
-            retransmissions: retransmission::Retransmissions::default(),
+            endpoints: IdMap::new(),
+            last_endpoint: 0,
             journal: Journal::default(),
             clocks: Clocks::default(),
             semaphores: semaphores::Semaphores::default(),
@@ -262,13 +264,19 @@ impl Kernel {
         let object = self.objects.remove(&id).expect("it was there just now");
         self.ports.free(id);
         match (object.kind, &object.socket) {
-            (Kind::Stream(stream), Some(socket)) => self.hang_up(socket, stream),
-            (Kind::Listener { arrived, backlog }, _) => {
+            (Kind::Stream(stream), _) => self.hang_up(stream),
+            (Kind::Tcp(endpoint), Some(socket)) => self.close_tcp(endpoint, socket),
+            (
+                Kind::Listener {
+                    arrived, backlog, ..
+                },
+                _,
+            ) => {
                 // Clients of a Unix socket may be waiting for room in the backlog.
                 if arrived.len() > backlog {
                     self.changed.push(id);
                 }
-                self.reset_unaccepted(arrived);
+                self.stop_listening(id, arrived);
             }
             (Kind::Datagrams(datagrams), _) => {
                 for sender in datagrams.waiting.into_iter().chain(datagrams.peer) {
@@ -315,7 +323,12 @@ impl Kernel {
         };
         let readable = |is_readable| ready::when(is_readable, ready::READ);
         let states = match &object.kind {
-            Kind::Unconnected => ready::WRITE | ready::HANG_UP,
+            Kind::Unconnected => {
+                let is_shut = object.socket.as_ref().is_some_and(|it| it.is_read_shut);
+                ready::WRITE
+                    | ready::HANG_UP
+                    | ready::when(is_shut, ready::READ | ready::READ_HANG_UP)
+            }
             Kind::Listener { arrived, .. } => readable(!arrived.is_empty()),
             Kind::Counter { value, .. } => {
                 ready::when(*value < COUNTER_MAX, ready::WRITE) | readable(*value > 0)
@@ -325,6 +338,7 @@ impl Kernel {
             Kind::Signals { is_there, .. } => readable(*is_there),
             Kind::Random | Kind::Text { .. } | Kind::Hosts { .. } => ready::READ | ready::WRITE,
             Kind::Stream(stream) => self.stream_ready(id, stream),
+            Kind::Tcp(_) => self.connection(id).map_or(0, tcp::Connection::ready),
             Kind::Datagrams(datagrams) => self.datagrams_ready(datagrams),
             Kind::Pipe(end) => self.pipe_ready(*end),
             Kind::FileEvents(events) => readable(!events.is_empty()),
@@ -346,6 +360,7 @@ impl Kernel {
     ) -> Result<Message, Errno> {
         let bytes = match &mut self.object(id).kind {
             Kind::Stream(_) => return self.read_stream(id, most, peeks),
+            Kind::Tcp(_) => self.read_tcp(id, most, peeks),
             Kind::Datagrams(_) => return self.receive_datagram(id, most, peeks),
             &mut Kind::Pipe(end) => self.read_pipe(end, most, peeks),
             Kind::FileEvents(events) if events.is_empty() => Err(Errno::EAGAIN),
@@ -383,7 +398,11 @@ impl Kernel {
                 Ok(part)
             }
             Kind::Unconnected | Kind::Listener { .. } => {
+                self.take_error(id)?;
                 let socket = self.socket(id)?;
+                if socket.is_read_shut {
+                    return Ok(Message::default());
+                }
                 let is_unix_stream =
                     !socket.is_internet() && socket.style == nix::libc::SOCK_STREAM;
                 Err(if is_unix_stream {
@@ -416,6 +435,7 @@ impl Kernel {
         let is_tcp = self.socket(id).is_ok_and(Socket::is_tcp);
         match &mut self.object(id).kind {
             Kind::Stream(_) => return self.write_stream(id, message),
+            Kind::Tcp(_) => return self.write_tcp(id, bytes),
             Kind::Datagrams(_) => return self.send_datagram(id, message),
             &mut Kind::Pipe(end) => return self.write_pipe(end, bytes),
             Kind::Counter { value, .. } => {
@@ -429,6 +449,7 @@ impl Kernel {
             }
             Kind::Random => {}
             Kind::Unconnected | Kind::Listener { .. } => {
+                self.take_error(id)?;
                 return Err(if is_tcp {
                     Errno::EPIPE
                 } else {
@@ -440,9 +461,10 @@ impl Kernel {
         Ok(bytes.len())
     }
 
-    fn plan(&mut self, at: Time, event: Event) {
+    fn plan(&mut self, at: Time, event: Event) -> EventKey {
         self.last_event += 1;
         self.events.insert((at, self.last_event), event);
+        (at, self.last_event)
     }
 
     /// Returns the time of the next event.
@@ -458,10 +480,10 @@ impl Kernel {
                 break;
             }
             match entry.remove() {
-                Event::Arrives { at, packet } => self.carry(at, packet),
+                Event::Packet(packet) => self.carry(packet),
                 Event::Datagram(datagram) => self.deliver(datagram),
-                Event::Timeout(connection) => self.check_timeouts(connection),
-                Event::Retransmission(receiver) => self.retransmit(receiver),
+                Event::TcpTimer(endpoint) => self.expire_connection(endpoint),
+                Event::ArpTimeout(client, requests) => self.find_neighbour(client, requests),
                 Event::Expires(timer) => self.expire(timer),
                 Event::Alarm(alarm) => alarms.push(alarm),
             }

@@ -1,27 +1,30 @@
 //! Hosts, and what happens to the packets between them.
 //!
-//! For example, a test program has put process 5 on host 1 and process 9 on host 2, and cuts the link from 1 to 2. What
-//! 5 sends is [held back](super::retransmission) until the cut is healed, and then arrives in order. What 9 sends arrives as usual.
+//! For example, a test program has put process 5 on host 1 and process 9 on host 2, and cuts the link from 1 to 2. The
+//! packets that 5 sends are dropped until the cut is healed, and [TCP](super::tcp) repeats them. Those of 9 arrive.
 //! Nothing ever goes wrong between processes that were not put on a host.
 //!
 //! All hosts share the ports of one machine, unless they have addresses. Then 10.0.0.1 and 10.0.0.2 can both listen at
 //! port 7001.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use nix::errno::Errno;
-
 use super::power::PowerFailure;
-use super::{Address, Kernel, Link, ObjectId, Packet, Time};
+use super::{Address, Kernel, ObjectId, Time};
 use crate::draw::KeyedRng;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
 
 /// The host that sends, and the host that receives.
 pub(super) type LinkEnds = (Host, Host);
 
+/// The shortest time that a packet takes, and how much longer it can take, on the same host. [`FAR`] is for two hosts.
+/// Without such delays, transactions would hardly ever overlap.
+pub(super) const NEAR: (Time, Time) = (10_000, 20_000);
+pub(super) const FAR: (Time, Time) = (100_000, 400_000);
+
 /// How long TCP waits before it sends a lost packet again: the shortest time that Linux waits.
-pub(super) const SENT_AGAIN: Time = 200_000_000;
+const SENT_AGAIN: Time = 200_000_000;
 
 /// The longest delay of a packet that would be overtaken by others. Within a connection, the others wait for it.
 const OVERTAKEN: Time = 20_000_000;
@@ -31,8 +34,9 @@ const SHARED: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 
 #[derive(Debug, Default)]
 pub(crate) struct Network {
-    /// The links that are cut, and since when.
-    cuts: BTreeMap<LinkEnds, Time>,
+    cuts: BTreeSet<LinkEnds>,
+    /// False if TCP repeats what it has lost as soon as its link is healed.
+    pub(super) backs_off: bool,
     /// The addresses of the hosts that have any.
     addresses: BTreeMap<Host, Vec<Ipv4Addr>>,
     /// The records of the hosts that have a name server.
@@ -75,26 +79,28 @@ impl Network {
 
     /// Returns whether a link is cut, or one of its hosts has no power.
     pub(super) fn is_cut(&self, link: LinkEnds) -> bool {
-        self.cuts.contains_key(&link) || self.without_power_since(link).is_some()
+        self.is_partitioned(link) || self.lacks_power(link)
     }
 
-    /// Returns since when one direction between two hosts has been cut.
-    pub(super) fn cut_since(&self, one: Host, other: Host) -> Option<Time> {
-        let links = [(one, other), (other, one)];
-        let cuts = links.iter().filter_map(|link| self.cuts.get(link).copied());
-        cuts.chain(self.without_power_since((one, other))).min()
+    pub(super) fn is_either_way_cut(&self, (one, other): LinkEnds) -> bool {
+        self.is_cut((one, other)) || self.is_partitioned((other, one))
     }
 
-    fn without_power_since(&self, (one, other): LinkEnds) -> Option<Time> {
-        let since = |host, peer| {
-            let failure = self.power_failures.get(&host)?;
-            failure.peers.contains(&peer).then_some(failure.since)
+    pub(super) fn is_partitioned(&self, link: LinkEnds) -> bool {
+        self.cuts.contains(&link)
+    }
+
+    /// Returns whether one of two hosts has no power, and is silent towards the other.
+    pub(super) fn lacks_power(&self, (one, other): LinkEnds) -> bool {
+        let is_silent = |host, peer| {
+            let failure = self.power_failures.get(&host);
+            failure.is_some_and(|it| it.peers.contains(&peer))
         };
-        since(one, other).into_iter().chain(since(other, one)).min()
+        is_silent(one, other) || is_silent(other, one)
     }
 
     /// Returns the host that a request to connect reaches if nobody listens.
-    fn host_at(&self, from: Host, address: &Address) -> Option<Host> {
+    pub(super) fn host_at(&self, from: Host, address: &Address) -> Option<Host> {
         let (host, (_, port)) = (self.ports_at(from, address)?, address.ip_and_port()?);
         let mut failures = self.power_failures.iter();
         let owner = failures.find(|(_, it)| host == NOWHERE && it.ports.contains(&port));
@@ -213,85 +219,22 @@ fn is_loopback(ip: IpAddr) -> bool {
 impl Kernel {
     /// Cuts exactly these links from now on, and heals the others.
     pub(crate) fn cut(&mut self, links: impl IntoIterator<Item = LinkEnds>) {
-        let since = |link| self.network.cuts.get(&link).copied().unwrap_or(self.now);
-        self.network.cuts = links.into_iter().map(|link| (link, since(link))).collect();
-        self.resume_connections();
-    }
-
-    /// Resets the established TCP connections between two hosts. Both ends notice that at once, even across a cut.
-    ///
-    /// # Errors
-    ///
-    /// `ENOTCONN` if there is none.
-    pub(crate) fn reset_between(&mut self, one: Host, other: Host) -> Result<(), Errno> {
-        let is_between = |id: &ObjectId| {
-            self.stream(*id).is_some_and(|stream| {
-                let peer = stream.peer.and_then(|peer| self.stream(peer));
-                stream.link == Link::Open
-                    && !stream.other.is_local()
-                    && peer.is_none_or(|it| it.link != Link::Connecting)
-                    && [(one, other), (other, one)]
-                        .contains(&(self.host_of(*id), stream.other_host))
-            })
-        };
-        let ends = Vec::from_iter(self.objects.keys().copied().filter(is_between));
-        if ends.is_empty() {
-            return Err(Errno::ENOTCONN);
-        }
-
-        for id in ends {
-            self.arrive(id, Packet::Reset);
-        }
-        Ok(())
-    }
-
-    /// Delivers a packet to an object, unless a cut holds it back.
-    pub(super) fn carry(&mut self, id: ObjectId, packet: Packet) {
-        let link = self.link_of(id, &packet);
-        if self.network.is_cut(link) || self.retransmissions.is_stalled(id) {
-            if let Packet::Bytes(_, ticket) = packet {
-                self.journal.blocked(ticket);
-            }
-            if self.network.cuts.contains_key(&link) {
-                self.network.count(link, |traffic| traffic.held += 1);
-            }
-            self.retransmissions.hold(link, id, packet, self.now);
-            self.check_timeouts(id);
-            return;
-        }
-
-        self.network.count(link, |traffic| traffic.passed += 1);
-        self.arrive(id, packet);
+        self.network.cuts = links.into_iter().collect();
+        self.review_connections();
     }
 
     pub(super) fn host_of(&self, id: ObjectId) -> Host {
         self.find(id).map_or(NOWHERE, |object| object.host)
     }
-
-    /// Returns the link over which a packet reaches an object.
-    fn link_of(&self, id: ObjectId, packet: &Packet) -> LinkEnds {
-        let own = self.host_of(id);
-        match (packet, self.stream(id)) {
-            (Packet::Connect { .. }, Some(stream)) => {
-                let listener = self.listener_for(id);
-                let to = match listener {
-                    Some(listener) => Some(self.host_of(listener)),
-                    None => self.network.host_at(own, &stream.other),
-                };
-                (own, to.unwrap_or(NOWHERE))
-            }
-            (Packet::Accepted { by }, _) => (self.host_of(*by), own),
-            (_, Some(stream)) => (stream.other_host, own),
-            (_, None) => (NOWHERE, NOWHERE),
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
+    use nix::errno::Errno;
     use nix::libc;
 
-    use super::super::connection::tests::{at, connected_between, settle, socket};
+    use super::super::TcpState;
+    use super::super::tcp::tests::{at, connected_between, settle, socket};
     use super::*;
 
     #[test]
@@ -324,10 +267,11 @@ mod tests {
         assert_eq!(kernel.read(server, 9), Err(Errno::EAGAIN));
         assert_eq!(kernel.read(client, 9), Ok(b"three".to_vec()));
 
-        kernel.cut([(2, 1)]);
+        kernel.cut([]);
+        settle(&mut kernel);
         assert_eq!(kernel.read(server, 9), Ok(b"one two".to_vec()));
         let held: u64 = kernel.network.traffic().iter().map(|link| link.held).sum();
-        assert_eq!(held, 2);
+        assert_eq!(held, 3, "two segments and an acknowledgement");
     }
 
     #[test]
@@ -348,14 +292,13 @@ mod tests {
             let client = socket(&mut kernel, from);
             kernel.connect(client, &at(ip))?;
             settle(&mut kernel);
-            let stream = kernel.stream(client).unwrap();
-            Ok(stream.link)
+            Ok(kernel.tcp_state(client))
         };
         assert_eq!(reached(1, nobody), Err(Errno::ENETUNREACH));
-        assert!(matches!(reached(1, second), Ok(Link::Open)));
+        assert!(matches!(reached(1, second), Ok(TcpState::Established)));
         // By a loopback address, a host reaches itself.
-        assert!(matches!(reached(2, itself), Ok(Link::Open)));
-        assert!(matches!(reached(1, itself), Ok(Link::Refused)));
+        assert!(matches!(reached(2, itself), Ok(TcpState::Established)));
+        assert!(matches!(reached(1, itself), Ok(TcpState::Closed)));
     }
 
     #[test]

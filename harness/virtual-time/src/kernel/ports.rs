@@ -59,6 +59,18 @@ impl Ports {
         }
     }
 
+    /// Lets an accepted TCP connection occupy its listener's port.
+    pub(super) fn share(&mut self, listener: ObjectId, accepted: ObjectId) {
+        if let Some(place @ Place::Port { .. }) = self.places.get(&listener).cloned() {
+            self.occupy(accepted, place);
+        }
+    }
+
+    fn occupy(&mut self, id: ObjectId, place: Place) {
+        self.places.insert(id, place.clone());
+        self.sockets.entry(place).or_default().push(id);
+    }
+
     pub(super) fn move_file(&mut self, old: FileId, new: FileId) {
         if let Some(sockets) = self.sockets.remove(&Place::File(old)) {
             self.places
@@ -76,7 +88,7 @@ impl Kernel {
     /// Gives a socket its address. Port 0 and the empty name stand for a free one.
     pub(crate) fn bind(&mut self, id: ObjectId, address: Address) -> Result<(), Errno> {
         let socket = self.socket(id)?;
-        if socket.bound.is_some() || self.stream(id).is_some() {
+        if socket.bound.is_some() || self.addresses(id).is_some() {
             return Err(Errno::EINVAL);
         }
         let (style, process) = (socket.style, socket.process);
@@ -108,8 +120,7 @@ impl Kernel {
         }
 
         self.socket_mut(id)?.bound = Some(address);
-        self.ports.places.insert(id, place.clone());
-        self.ports.sockets.entry(place).or_default().push(id);
+        self.ports.occupy(id, place);
         Ok(())
     }
 
@@ -134,7 +145,7 @@ impl Kernel {
     }
 
     /// Returns whether another socket keeps a bound socket from listening.
-    pub(super) fn has_peer_thread(&self, id: ObjectId) -> bool {
+    pub(super) fn has_rival(&self, id: ObjectId) -> bool {
         let bound = self.socket(id).ok().and_then(|it| it.bound.as_ref());
         let place = self.ports.places.get(&id).zip(bound);
         place.is_some_and(|(place, address)| self.is_taken(id, place, address))

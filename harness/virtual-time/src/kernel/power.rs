@@ -4,14 +4,11 @@
 //! stays *half-open*: a read waits for ever. A write, or a keepalive probe, gets no answer until second 12, and a reset
 //! after that.
 
-use std::collections::BTreeSet;
-
-use super::{Event, Kernel, Link, ObjectId, Time};
+use super::Kernel;
 use crate::hosts::Host;
 
 #[derive(Debug)]
 pub(super) struct PowerFailure {
-    pub(super) since: Time,
     /// The hosts to which it is silent. The others learn of it as of a kill.
     pub(super) peers: Vec<Host>,
     /// The ports at which the host listened. Hosts without addresses are told apart by these.
@@ -21,51 +18,19 @@ pub(super) struct PowerFailure {
 impl Kernel {
     /// Silences a host towards its peers, just before its processes are killed.
     pub(crate) fn power_off(&mut self, host: Host, peers: Vec<Host>) {
-        let is_remote_end = |id: &ObjectId| {
-            self.stream(*id).is_some_and(|stream| {
-                stream.link == Link::Open
-                    && stream.other_host == host
-                    && !stream.other.is_local()
-                    && peers.contains(&self.host_of(*id))
-            })
-        };
-        let remote_ends = BTreeSet::from_iter(self.objects.keys().copied().filter(is_remote_end));
-
-        // The send buffers of the host are lost.
-        self.retransmissions.take(|id| remote_ends.contains(&id));
-        self.events
-            .retain(|_, it| !matches!(it, Event::Arrives { at, .. } if remote_ends.contains(at)));
-
+        self.forget_connections(host, &peers);
         let failure = PowerFailure {
-            since: self.now,
             peers,
             ports: self.open_ports(host).map(|it| it.number).collect(),
         };
         self.network.power_failures.entry(host).or_insert(failure);
-        for id in remote_ends {
-            self.leave_half_open(id);
-        }
-    }
-
-    /// Ends the other side of a connection without a packet.
-    fn leave_half_open(&mut self, id: ObjectId) {
-        let now = self.now;
-        let Some(stream) = self.stream_mut(id) else {
-            return;
-        };
-        stream.half_open_since.get_or_insert(now);
-
-        let peer = stream.peer;
-        if let Some(lost) = peer.and_then(|it| self.stream_mut(it)) {
-            lost.link = Link::Reset;
-        }
-        self.check_timeouts(id);
+        self.review_connections();
     }
 
     /// Ends the power failure of a host, if it has one.
     pub(crate) fn power_on(&mut self, host: Host) {
         if self.network.power_failures.remove(&host).is_some() {
-            self.resume_connections();
+            self.review_connections();
         }
     }
 }
@@ -75,18 +40,14 @@ mod tests {
     use nix::errno::Errno;
     use nix::libc;
 
-    use super::super::SECOND;
-    use super::super::connection::tests::{at, connected_between, settle, socket};
+    use super::super::tcp::tests::{at, connected_between, run_until, set, settle, socket};
+    use super::super::{ObjectId, SECOND};
     use super::*;
 
     /// Returns a client on host 1, whose server has lost power at second 12.
     fn half_open(options: &[(i32, i32)]) -> (Kernel, ObjectId) {
         let (mut kernel, client, server) = connected_between(1, 2);
-        let set = &mut kernel.socket_mut(client).unwrap().options;
-        for (name, value) in options {
-            set.insert((libc::IPPROTO_TCP, *name), *value);
-            set.insert((libc::SOL_SOCKET, libc::SO_KEEPALIVE), 1);
-        }
+        set(&mut kernel, client, options);
 
         kernel.now = 12 * SECOND;
         kernel.power_off(2, vec![1]);
@@ -95,14 +56,6 @@ mod tests {
         assert!(ids.contains(&server));
         ids.into_iter().for_each(|id| kernel.release(id));
         (kernel, client)
-    }
-
-    fn run_until(kernel: &mut Kernel, second: Time) {
-        while kernel.next_event() <= second * SECOND {
-            kernel.now = kernel.next_event();
-            kernel.advance();
-        }
-        kernel.now = second * SECOND;
     }
 
     const KEEPALIVE: [(i32, i32); 3] = [
@@ -126,11 +79,14 @@ mod tests {
     #[test]
     fn a_write_and_a_new_connection_wait_for_the_reboot() {
         let (mut kernel, client) = half_open(&[]);
-        let second = socket(&mut kernel, libc::SOCK_STREAM, 1);
-        kernel.connect(second, &at(0, 80)).unwrap();
+        let [first, second] = [1, 1].map(|host| socket(&mut kernel, libc::SOCK_STREAM, host));
+        kernel.connect(first, &at(0, 80)).unwrap();
         kernel.write(client, b"?").unwrap();
+        run_until(&mut kernel, 18);
+        kernel.connect(second, &at(0, 80)).unwrap();
         run_until(&mut kernel, 20);
         assert_eq!(kernel.read(client, 9), Err(Errno::EAGAIN));
+        assert_eq!(kernel.read(first, 9), Err(Errno::EHOSTUNREACH));
         assert_eq!(kernel.read(second, 9), Err(Errno::EAGAIN));
 
         kernel.power_on(2);

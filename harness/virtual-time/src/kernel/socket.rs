@@ -32,6 +32,8 @@ pub(crate) struct Socket {
     pub(crate) error: Option<Errno>,
     /// True from the start of a connection until a `connect` has reported its result.
     pub(crate) is_connecting: bool,
+    /// True if a TCP socket was shut down for reading while it had no connection.
+    pub(super) is_read_shut: bool,
     /// The process that created the socket, or that made it listen or connect.
     pub(crate) process: i32,
     pub(crate) peer_process: Option<i32>,
@@ -49,6 +51,7 @@ impl Socket {
             linger: None,
             error: None,
             is_connecting: false,
+            is_read_shut: false,
             process,
             peer_process: None,
         }
@@ -78,6 +81,12 @@ impl Socket {
             None if name == libc::SO_SNDBUF => TCP_SEND_BUFFER,
             None => TCP_RECEIVE_BUFFER,
         }
+    }
+
+    /// Returns the least number of bytes for which a read of a stream waits.
+    pub(crate) fn low_water(&self) -> usize {
+        let set = self.option(libc::SOL_SOCKET, libc::SO_RCVLOWAT);
+        set.map_or(1, |it| it as usize)
     }
 
     /// Returns the address that the socket has before it is bound.
@@ -126,6 +135,12 @@ impl Kernel {
         self.socket_mut(id)?.error.take().map_or(Ok(()), Err)
     }
 
+    /// Returns whether a TCP socket has a pending error, and no bytes to read before it.
+    pub(crate) fn has_only_error(&self, id: ObjectId) -> bool {
+        self.socket(id).is_ok_and(|it| it.error.is_some())
+            && self.connection(id).is_some_and(|it| it.unread() == 0)
+    }
+
     pub(super) fn set_error(&mut self, id: ObjectId, error: Errno) {
         if let Ok(socket) = self.socket_mut(id) {
             socket.error = Some(error);
@@ -136,7 +151,7 @@ impl Kernel {
     /// Returns a socket's own address.
     pub(crate) fn own_address(&self, id: ObjectId) -> Result<Address, Errno> {
         let socket = self.socket(id)?;
-        let connected = self.stream(id).map(|stream| stream.own.clone());
+        let connected = self.addresses(id).map(|[own, _]| own.clone());
         let own = connected.or_else(|| socket.bound.clone());
         Ok(own.unwrap_or_else(|| socket.wildcard()))
     }

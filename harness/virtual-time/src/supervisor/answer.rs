@@ -138,6 +138,10 @@ impl Supervisor {
 
     /// Ends a waiting call for which a signal has arrived.
     fn interrupt_call(&mut self, call: &Call) -> Reply {
+        if call.canonical == libc::SYS_close {
+            return self.finish_close(call);
+        }
+
         let mut mask = None;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             if thread.progress > 0 {

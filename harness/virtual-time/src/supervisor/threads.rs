@@ -71,9 +71,12 @@ impl Supervisor {
         let internet = |address: &Address| address.ip_and_port().map(Into::into);
         let own = || internet(&self.kernel.own_address(id).ok()?);
         match self.kernel.find(id).map(|object| &object.kind) {
-            Some(Kind::Stream(stream)) => Resource::Connection {
+            Some(Kind::Stream(_) | Kind::Tcp(_)) => Resource::Connection {
                 peer: self.kernel.other_host(id),
-                address: internet(&stream.other),
+                address: self
+                    .kernel
+                    .addresses(id)
+                    .and_then(|[_, other]| internet(other)),
             },
             Some(Kind::Listener { .. }) => Resource::Listener(own()),
             Some(Kind::Datagrams(_)) => Resource::Datagrams(own()),

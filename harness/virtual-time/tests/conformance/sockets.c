@@ -1,5 +1,7 @@
 // TCP, UDP and Unix sockets. Each case has its own ports.
 
+#include <linux/sockios.h>
+
 #define PORT(port) (&(struct sockaddr_in){AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}})
 #define PATH(path) (&(struct sockaddr_un){AF_UNIX, path})
 
@@ -123,6 +125,49 @@ CASE(streams) {
     CALL(recvfrom, server, buffer, 9);
     CALL(sendto, client, "x", 1, MSG_NOSIGNAL);
     DIFFERS("protocols", -EOPNOTSUPP, sendto, server, "x", 1, MSG_OOB);
+}
+
+CASE(an_accepted_connection_keeps_its_port) {
+    int listener = listener_at(7025), client = tcp();
+    connect(client, PORT(7025), 16);
+    int server = CALL(accept, listener);
+    close(listener);
+    CALL(bind, tcp(), PORT(7025), 16);
+
+    close(server);
+    DIFFERS("protocols", 0, bind, tcp(), PORT(7025), 16);
+}
+
+CASE(low_water_marks) {
+    int listener = listener_at(7026), client = tcp(), unsent = -1;
+    connect(client, PORT(7026), 16);
+    int server = CALL(accept, listener);
+    CALL(setsockopt, server, SOL_SOCKET, SO_RCVLOWAT, INT(4), 4);
+    CALL(setsockopt, client, IPPROTO_TCP, TCP_NODELAY, INT(1), 4);
+    if (!fork()) write(client, "ab", 2), usleep(20000), write(client, "cdef", 4), _exit(0);
+    CALL(read, server, buffer, 9);
+    CALL(ioctl, client, SIOCOUTQNSD, &unsent);
+    CALL(ioctl, listener, SIOCOUTQNSD, &unsent);
+    SHOW(unsent);
+}
+
+CASE(an_edge_follows_each_datagram) {
+    int sender = udp(), set = epoll_create1(0);
+    epoll_ctl(set, EPOLL_CTL_ADD, sender, &(struct epoll_event){EPOLLOUT | EPOLLET});
+    CALL(epoll_pwait, set, buffer, 1, 0);
+    CALL(epoll_pwait, set, buffer, 1, 0);
+    CALL(sendto, sender, "x", 1, 0, PORT(7027), 16);
+    CALL(epoll_pwait, set, buffer, 1, 5000);
+}
+
+CASE(rounded_options) {
+    int names[] = {TCP_SYNCNT, TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_DEFER_ACCEPT}, values[] = {-1, 0, 1, 5, 100};
+    for (int name = 0; name < 4; name++)
+        for (int value = 0; value < 5; value++) {
+            int own = tcp();
+            CALL(setsockopt, own, IPPROTO_TCP, names[name], &values[value], 4);
+            SHOW(option(own, IPPROTO_TCP, names[name]));
+        }
 }
 
 CASE(full_buffers) {
