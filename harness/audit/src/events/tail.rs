@@ -9,6 +9,7 @@ use tribunal_checkers::properties::events::{EventChecker, EventReader, ReplicaPo
 use tribunal_engine::judge::INSTRUMENTATION;
 use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::has_event;
+use tribunal_virtual_time::nodes::LogWrite;
 
 use super::pattern::Patterns;
 use super::{EventPattern, JudgedEvents};
@@ -170,14 +171,16 @@ impl EventTail {
         Ok(())
     }
 
-    /// Takes the offsets at which a node has begun to write to its log, and notes if one write had several events.
-    pub(crate) fn note_writes(&mut self, node: NodeId, offsets: impl Iterator<Item = u64>) {
+    /// Takes the writes of a node to its log, and notes if one had several events.
+    pub(crate) fn note_writes(&mut self, node: NodeId, writes: &[LogWrite]) {
         let text = fs::read(&self.logs[node.index()].path).unwrap_or_default();
-        let offsets = Vec::from_iter(
-            offsets
-                .map(|it| text.len().min(it as usize))
-                .chain([text.len()]),
-        );
+        let starts = writes.iter().map(|it| text.len().min(it.offset as usize));
+        let mut offsets = Vec::from_iter(starts.chain([text.len()]));
+
+        // A node may begin with its stored state in one piece. That is no buffer unless it is as long as one.
+        if writes.first().is_some_and(|it| it.at_us == 0) && (offsets[1] as u64) < BLOCK_BYTES {
+            offsets.remove(0);
+        }
         let is_batch = |ends: &[usize]| {
             let written = String::from_utf8_lossy(text.get(ends[0]..ends[1]).unwrap_or_default());
             written.lines().filter(|it| has_event(it)).nth(1).is_some()

@@ -101,8 +101,7 @@ impl Nodes {
         let is_violated = self.events.is_violated();
         for node in self.nodes_with_watched_logs(run).filter(|_| is_violated) {
             let writes = log_writes(host_of_node(node)).unwrap_or_default();
-            self.events
-                .note_writes(node, writes.iter().map(|it| it.offset));
+            self.events.note_writes(node, &writes);
         }
     }
 
