@@ -26,6 +26,7 @@ fn store(first_line: &str) -> Place {
 fn replicas_must_converge_if_reads_may_be_stale() {
     store("level = 'stale-reads'").run_all(
         "0 audit store.toml => (reads may be stale), durable and convergent
+         1 audit store.toml --set bug=idles => divergence:
          1 audit store.toml --set bug=stops => divergence:
          1 replay --set bug=forgets => another failure
          64 audit store.toml -w append --level sequential => cannot check

@@ -1,6 +1,7 @@
 """store.py INDEX ADDRESSES PORT BUG: the first node has a log, and the others serve reads from a copy that lags."""
 
 import _thread
+import contextlib
 import os
 import socket
 import sys
@@ -34,6 +35,17 @@ def follow() -> None:
             continue
 
 
+def follow_until_idle() -> None:
+    """It has every update of the workload, but takes none after a pause."""
+    busy_at = time.monotonic()
+    while time.monotonic() < busy_at + 0.8:
+        time.sleep(0.05)
+        with contextlib.suppress(OSError, IndexError):
+            if entries := ask_leader("").split()[len(log) :]:
+                apply(entries)
+                busy_at = time.monotonic()
+
+
 def answer(path: str) -> str:
     if bug == "hangs" and index == 1 and log:
         time.sleep(1e6)
@@ -53,7 +65,7 @@ def answer(path: str) -> str:
 
 
 if index:
-    _thread.start_new_thread(follow, ())
+    _thread.start_new_thread(follow_until_idle if bug == "idles" else follow, ())
 elif os.path.exists("log") and bug != "forgets":
     with open("log") as stored:
         apply(stored.read().split())

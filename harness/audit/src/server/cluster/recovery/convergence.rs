@@ -12,7 +12,7 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
 use tribunal_engine::recovery::progress::Watch;
 use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
-use tribunal_histories::{History, Kind, NodeId, NodeSet, Process, Value};
+use tribunal_histories::{EventRecord, History, Kind, NodeId, NodeSet, Process, Value};
 
 use super::Recovery;
 use crate::output::shown;
@@ -70,15 +70,38 @@ impl Comparison<'_> {
 }
 
 impl Recovery<'_> {
-    pub(super) fn await_convergence(&mut self) {
+    /// Compares the replicas, and makes the probes. Replicas that may lag are compared again after these, because they can
+    /// agree on all earlier updates although they take no new ones.
+    pub(super) fn compare_and_probe(&mut self) {
+        let has_converged = self.await_convergence(None);
+        let first_probe = self.cluster.run.log.events().len();
+        self.probe();
+        if has_converged && self.cluster.run.plan.allows_stale_reads() {
+            self.await_convergence(Some(first_probe));
+        }
+    }
+
+    /// Settles the reads of all keys, or of those that were updated `since` an event. Returns whether the replicas agree.
+    fn await_convergence(&mut self, since: Option<usize>) -> bool {
         let run = &self.cluster.run;
         if !self.can_probe() || !run.plan.compares_replicas() {
-            return;
+            return false;
         }
         let history = history_so_far(&run.plan, run.log.events().to_vec());
         let Some(mut comparison) = self.comparison(&history) else {
-            return;
+            return false;
         };
+        if let Some(since) = since {
+            let is_update =
+                |it: &&EventRecord| it.kind == Kind::Ok && *it.function != *comparison.read;
+            let updated = BTreeSet::from_iter(
+                run.log.events()[since..]
+                    .iter()
+                    .filter(is_update)
+                    .map(|it| &it.key),
+            );
+            comparison.keys.retain(|it| updated.contains(it));
+        }
 
         // A script may lack its final reads.
         let may_lag = run.plan.allows_stale_reads();
@@ -113,9 +136,13 @@ impl Recovery<'_> {
             );
         }
         if !comparison.pending().is_empty() && !self.wait_for(&mut comparison) {
-            return;
+            return false;
         }
 
+        let has_converged = comparison.pending().is_empty();
+        if !comparison.keys.is_empty() {
+            self.cluster.recovered.settled.clear();
+        }
         for key in &comparison.keys {
             let answers = comparison.answers.remove(key).unwrap_or_default();
             if answers.is_empty() && may_lag {
@@ -128,6 +155,7 @@ impl Recovery<'_> {
                 .settled
                 .extend(answers.into_iter().map(|(node, it)| (it.0, node)));
         }
+        has_converged
     }
 
     /// Chooses the keys to compare, and takes the answers to the final reads.

@@ -99,13 +99,12 @@ impl<'a> Recovery<'a> {
             let finals = patience::until_hopeless(&self.cluster.run, finals);
             if embedded::host().is_some() || reads_first(plan, self.listing) {
                 self.read(finals);
-                self.await_convergence();
-                self.probe();
+                self.compare_and_probe();
                 self.read_again();
+            } else if plan.allows_stale_reads() {
+                self.compare_and_probe();
+                self.read(finals);
             } else {
-                if plan.allows_stale_reads() {
-                    self.await_convergence();
-                }
                 self.probe();
                 self.read(finals);
             }

@@ -149,9 +149,8 @@ impl Recoverable for Recovery<'_> {
 
     fn is_thorough(&self) -> bool {
         let run = &self.cluster.run;
-        run.is_scripted
-            || run.profile.choices.is_sequential
-            || run.plan.describe().sampling != Sampling::Search
+        let is_search = run.plan.describe().sampling == Sampling::Search;
+        !run.is_scripted && (!is_search || run.profile.choices.is_sequential)
     }
 
     fn timeouts_us(&mut self, waited_us: u64) -> Vec<u64> {
