@@ -87,9 +87,10 @@ impl FaultCoverage {
                 continue;
             };
             let duration_us = duration_us(&faults[index..]);
+            // The leaders at the same moment already lack the victim of a kill.
             let leaders = leaders
                 .iter()
-                .rfind(|it| it.0 <= *at_us)
+                .rfind(|it| it.0 < *at_us)
                 .map_or(NodeSet::EMPTY, |it| it.1);
 
             self.tried.extend(classes(family.name, None, &[]));
@@ -249,6 +250,27 @@ mod tests {
 
     use super::*;
     use crate::plan::nemesis::{DiskLoss, Family};
+
+    #[test]
+    fn a_kill_is_at_the_leader_although_it_ends_its_leadership() {
+        let family = "kill".parse::<Selection>().unwrap().families()[0];
+        let allowed =
+            AllowedFaults::timed(vec![(family, family.variants.iter().collect())], 3, 1, 100);
+        let kill = Fault::Kill {
+            nodes: [NodeId(0)].into(),
+            loss: DiskLoss::Nothing,
+        };
+
+        let mut coverage = FaultCoverage::default();
+        let leaders = [(0, NodeSet::of(NodeId(0))), (7, NodeSet::EMPTY)];
+        coverage.add_run(&allowed, None, &[(7, kill)], &leaders);
+        assert!(
+            coverage
+                .tried
+                .iter()
+                .any(|it| it.condition == Some(Condition::AtLeader))
+        );
+    }
 
     #[test]
     fn a_long_outage_counts_only_for_its_kind_and_node() {

@@ -8,6 +8,8 @@ use tribunal_engine::investigate::regression::FailureKind;
 use tribunal_engine::judge::anomaly::involved;
 use tribunal_engine::judge::{Outcomes, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
+use tribunal_engine::plan::nemesis::{Fault, NodeNames};
+use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{History, NodeId, Outcome};
 
 use super::output;
@@ -21,6 +23,15 @@ use crate::world::Unfinished;
 
 /// Returns a run that is invalid if it has recorded a violation, and otherwise unknown.
 pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
+    let mut coverage = Coverage::default();
+    for fault in run
+        .events
+        .iter()
+        .filter_map(|it| Fault::of_event(it, NodeNames::FromOne))
+    {
+        coverage.faults.entry(fault.name()).or_default().count += 1;
+    }
+
     let history = history_so_far(plan, run.events);
     let violation = |name: &str| {
         let table = plan.settings.tables.checker.get(name);
@@ -46,6 +57,7 @@ pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
     parts.extend(violations.iter().map(Violation::verdict));
     parts.push(cut_short(STOPPED.to_owned()));
     let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
+    run.faults = coverage;
     run.violated = FailureKind::of_run(&run).unwrap_or_default().property;
     run
 }
