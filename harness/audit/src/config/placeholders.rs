@@ -132,12 +132,18 @@ pub(crate) fn is_of_operation(placeholder: &str) -> Result<bool, String> {
     if !["key", "value", "old", "new"].contains(&name) && !name.starts_with("value.") {
         return Ok(false);
     }
-    if !["text", "base64"].contains(&encoding) {
+    if !["text", "number", "base64"].contains(&encoding) {
         return Err(format!(
-            "unknown encoding in {{{placeholder}}}; expected `as text` or `as base64`"
+            "unknown encoding in {{{placeholder}}}; expected `as text`, `as number` or `as base64`"
         ));
     }
     Ok(true)
+}
+
+/// Returns whether a placeholder stands for the id of a call or of its client, unless a parameter has that name.
+pub(super) fn is_id(placeholder: &str) -> bool {
+    let name = placeholder.strip_suffix(" as text").unwrap_or(placeholder);
+    ["call", "client"].contains(&name)
 }
 
 /// Names that other tools use for our placeholders.

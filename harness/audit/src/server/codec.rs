@@ -125,6 +125,15 @@ pub(crate) fn request(workload: Declarations, call: &Call) -> String {
     serde_json::to_string(&fields).unwrap_or_default() + "\n"
 }
 
+/// Adds the values of `{client}` and `{call}` to a request. Both begin at 1, because many servers take 0 for none.
+pub(crate) fn with_ids(request: &str, process: u32, call: u64) -> String {
+    format!(
+        r#"{{"client":{},"call":{call},{}"#,
+        u64::from(process) + 1,
+        &request[1..]
+    )
+}
+
 /// Returns how a reply ends an operation.
 pub(crate) fn completion(
     workload: Declarations,

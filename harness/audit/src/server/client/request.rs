@@ -6,6 +6,7 @@
 //! | `{old}`, as a whole string of a JSON body | the number `3` |
 //! | `{new as text}` | the string `"4"` |
 //! | `{key as base64}` | `eA==` |
+//! | `{key as number}` | `33` |
 //! | `{reads is stale}` | `true` if the parameter `reads` has that value |
 
 use std::collections::BTreeMap;
@@ -114,10 +115,14 @@ impl Placeholders<'_> {
         if let Some((name, wanted)) = placeholder.split_once(" is ") {
             return Ok((self.text(name)? == wanted).into());
         }
+        if placeholder == "key as number" && self.call["key"].is_null() {
+            return Ok(0.into());
+        }
         if let Some((name, encoding)) = placeholder.split_once(" as ") {
             let text = self.text(name)?;
             return Ok(match encoding {
                 "base64" => BASE64_STANDARD.encode(text).into(),
+                "number" => number_of(&text)?,
                 _ => text.into(),
             });
         }
@@ -131,4 +136,18 @@ impl Placeholders<'_> {
         let missing = || format!("the operation has no {{{placeholder}}}: {}", self.call);
         self.call.pointer(&pointer).cloned().ok_or_else(missing)
     }
+}
+
+/// Returns the integer that a text is. A name such as `x` or `w12` gets one of its own, as a numeral in base 36.
+fn number_of(text: &str) -> Result<Json, String> {
+    let is_name =
+        text.starts_with(|it: char| it.is_ascii_lowercase()) && !text.contains(char::is_uppercase);
+    let number = i64::from_str_radix(text, if is_name { 36 } else { 10 });
+    let why = |_| {
+        format!(
+            "`as number` needs an integer, or a short name of small letters and digits, but got '{}'",
+            shown(text)
+        )
+    };
+    number.map(Json::from).map_err(why)
 }

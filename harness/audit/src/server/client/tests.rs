@@ -121,6 +121,27 @@ fn exchange(file: &str, call: &str, reply: impl AsRef<[u8]>) -> (String, String)
 const DONE: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
 
 #[test]
+fn a_request_can_have_ids_and_a_number_for_its_key() {
+    let file = HTTP.replace("/keys/{key}", "/{client}/{call}/{key as number}");
+    for (key, expected) in [
+        (json!("x"), "33"),
+        (json!(12), "12"),
+        (json!("w12"), "41510"),
+        (json!(null), "0"),
+    ] {
+        let request = format!("{}\n", json!({"f": "read", "key": key}));
+        let (sent, _) = exchange(&file, &crate::server::codec::with_ids(&request, 0, 7), DONE);
+        assert!(sent.starts_with(&format!("GET /1/7/{expected} ")), "{sent}");
+    }
+
+    let (sent, outcome) = exchange(&HTTP.replace("/{key}", "/{key as number}"), READ, DONE);
+    assert!(
+        sent.is_empty() && outcome.contains("needs an integer"),
+        "{outcome}"
+    );
+}
+
+#[test]
 fn a_result_can_come_from_a_header() {
     let file = HTTP.replace("reply.kvs?.0.value as base64", "headers.x-version");
     let server = Server::new("HTTP/1.1 200 OK\r\nX-Version: 7\r\nContent-Length: 0\r\n\r\n");

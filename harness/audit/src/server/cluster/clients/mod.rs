@@ -33,8 +33,8 @@ use self::router::Router;
 use self::thread::{ClientLine, ClientThread};
 use super::context::RunContext;
 use super::nodes::Nodes;
-use crate::server::plugins;
 use crate::server::plugins::workload::Listing;
+use crate::server::{codec, plugins};
 use crate::world::workload_options;
 
 pub(crate) struct Clients {
@@ -45,6 +45,8 @@ pub(crate) struct Clients {
     lines: Vec<ClientLine>,
     /// The number of clients that exited without a reply. `None` once any client has replied.
     silent_exits: Option<usize>,
+    /// The number of calls so far, including those of the setup and the warm-up.
+    calls: u64,
     commands: Commands,
     forgery: Forgery,
     /// The virtual time that the start of a client takes, if that was measured.
@@ -64,6 +66,7 @@ impl Clients {
             table: Table::new(run.table_name.clone()),
             lines: Vec::new(),
             silent_exits: Some(0),
+            calls: 0,
             commands: Commands::new(run.plan.turns(run.seed)),
             forgery: Forgery::default(),
             start_us: 0,
@@ -133,7 +136,11 @@ impl Clients {
             self.start_client(run, process);
         }
         self.note_begun(run);
-        let request = request_line(run, invocation.process, call);
+        let mut request = request_line(run, invocation.process, call);
+        self.calls += 1;
+        if run.plan.uses_operation_tables() {
+            request = codec::with_ids(&request, invocation.process, self.calls);
+        }
         let client = &mut self.threads[thread];
         client.in_flight = Some(invocation);
         client.untaken_ns = Some(run.log.now_ns.unwrap_or_default());
