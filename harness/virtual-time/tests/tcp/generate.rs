@@ -34,6 +34,8 @@ struct Generator {
     names: std::ops::RangeInclusive<char>,
     listener: Option<Socket>,
     sockets: Vec<Socket>,
+    /// The sockets that are left alone until the end.
+    watched: Vec<Socket>,
     /// The host without power.
     dead: Option<u8>,
     /// The hosts that have tried to reach the server.
@@ -48,19 +50,16 @@ pub(crate) fn script(seed: u64) -> Vec<String> {
         names: 'a'..='z',
         listener: None,
         sockets: Vec::new(),
+        watched: Vec::new(),
         dead: None,
         clients: Vec::new(),
     };
 
     generator.listen();
-    if generator.rng.u8(..4) > 0 {
-        generator.connect();
-        generator.accept();
-    }
-    for _ in 0..generator.rng.u8(6..20) {
-        if generator.duration < DURATION_MAX {
-            generator.step();
-        }
+    if seed.is_multiple_of(2) {
+        generator.mix();
+    } else {
+        generator.outage();
     }
     generator.conclude();
     generator.steps
@@ -85,9 +84,57 @@ impl Generator {
         milliseconds
     }
 
+    /// Adds steps of all kinds, in any order.
+    fn mix(&mut self) {
+        if self.rng.u8(..4) > 0 {
+            self.connect();
+            self.accept();
+        }
+        for _ in 0..self.rng.u8(6..20) {
+            if self.duration < DURATION_MAX {
+                self.step();
+            }
+        }
+    }
+
+    /// Adds one connection, on which calls are made during an outage that outlasts its timers. A mix seldom does that.
+    fn outage(&mut self) {
+        self.connect_from(2);
+        self.accept();
+        for socket in self.sockets.clone() {
+            self.set_options(socket.name);
+        }
+        self.calls(0..3);
+
+        match self.rng.u8(..8) {
+            0 => self.kill("off"),
+            _ => self.cut(2),
+        }
+        for socket in self.sockets.clone() {
+            if self.rng.bool() {
+                self.add(format!("send {} 30", socket.name));
+            }
+        }
+        match self.rng.u8(..4) {
+            0 => self.kill("kill"),
+            _ => self.calls(1..4),
+        }
+        let milliseconds = self.pick(&[600, 2400, 3900, 4600]);
+        self.add(format!("wait {milliseconds}"));
+    }
+
+    fn calls(&mut self, count: std::ops::Range<u8>) {
+        for _ in 0..self.rng.u8(count) {
+            if !self.sockets.is_empty() {
+                self.call();
+            }
+        }
+    }
+
     fn step(&mut self) {
         match self.rng.u8(..100) {
-            0..14 => self.cut(),
+            0..11 => self.cut(2),
+            11..14 => self.cut(3),
             14..21 => self.add("heal"),
             21..24 => self.kill("kill"),
             24..28 if self.dead.is_none() => self.kill("off"),
@@ -139,7 +186,16 @@ impl Generator {
     }
 
     fn set_options(&mut self, name: char) {
-        for option in self.pick(OPTIONS) {
+        // Timers of whole seconds would expire together, in an order that Linux's rounding decides.
+        let options = self.pick(OPTIONS);
+        let ties = |set: &str, other: &str| {
+            options.contains(&set) && self.steps.iter().any(|it| it.ends_with(other))
+        };
+        if ties("linger2 1", "keepalive 1") || ties("keepalive 1", "linger2 1") {
+            return;
+        }
+
+        for option in options {
             self.add(format!("set {name} {option}"));
         }
     }
@@ -170,16 +226,29 @@ impl Generator {
     }
 
     fn connect(&mut self) {
-        // While Linux remembers the link address of a dead machine, it gives no `EHOSTUNREACH`. The manual lists that.
-        let host = if self.dead == Some(SERVER) {
-            3
-        } else {
-            self.pick(&[2, 2, 2, 2, 3])
-        };
-        if self.dead == Some(host) || self.dead == Some(SERVER) && self.clients.contains(&host) {
+        let host = self.pick(&[2, 2, 2, 2, 3]);
+        match self.dead {
+            Some(SERVER) => self.connect_to_dead_server(),
+            dead if dead == Some(host) || self.watched.iter().any(|it| it.host == host) => {}
+            _ => self.connect_from(host),
+        }
+    }
+
+    /// Avoids two differences that the manual lists. Linux gives no `EHOSTUNREACH` while it remembers the server's link
+    /// address. And the wait for that address delays the host's other connections, and makes the network seem slow.
+    fn connect_to_dead_server(&mut self) {
+        if self.clients.contains(&3) {
             return;
         }
 
+        self.connect_from(3);
+        let socket = self.sockets.pop().expect("the new socket");
+        self.watched.push(socket);
+        let milliseconds = self.wait();
+        self.add(format!("poll {} out {milliseconds}", socket.name));
+    }
+
+    fn connect_from(&mut self, host: u8) {
         let socket = self.open(host);
         self.add(format!("connect {} {SERVER}", socket.name));
         self.sockets.push(socket);
@@ -194,8 +263,7 @@ impl Generator {
         }
     }
 
-    fn cut(&mut self) {
-        let client = self.pick(&[2, 2, 2, 2, 3]);
+    fn cut(&mut self, client: u8) {
         let links = [(client, SERVER), (SERVER, client)];
         for (from, to) in self.pick(&[&links[..], &links[..1], &links[1..]]) {
             self.add(format!("cut {from} {to}"));
@@ -227,6 +295,7 @@ impl Generator {
             self.add("heal");
             self.recover();
         }
+        self.sockets.append(&mut self.watched);
         self.accept();
         if let Some(socket) = self.rng.choice(&self.sockets).copied() {
             self.add(format!("poll {} in 3800", socket.name));

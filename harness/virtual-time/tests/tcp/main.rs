@@ -23,10 +23,13 @@ use tempfile::TempDir;
 use tribunal_test_needs::needs;
 use tribunal_virtual_time::{Ending, World};
 
-const RECORDED_SEEDS: Range<u64> = 0..500;
+const RECORDED_SEEDS: Range<u64> = 0..800;
 
 /// Linux runs each script at these percentages of its times. So if a step is close to a timer, both orders are recorded.
 const STRETCHES: [u32; 3] = [100, 92, 108];
+
+/// How often a script is recorded again if a world contradicts it.
+const REPETITIONS: usize = 6;
 
 /// The scripts that run on Linux at the same time. They mostly wait.
 const LINUX_THREADS: usize = 120;
@@ -203,7 +206,19 @@ fn a_world_answers_as_linux_did() {
 #[ignore = "runs on Linux in real time, and replaces the recordings"]
 fn record() {
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
-    let recordings = Runner::new().record_seeds(RECORDED_SEEDS);
+    let runner = Runner::new();
+    let mut recordings = runner.record_seeds(RECORDED_SEEDS);
+
+    // Linux may have the world's outcome too, but less often.
+    let differing = runner.differences(recordings.clone()).into_iter();
+    let again =
+        Vec::from_iter(differing.flat_map(|(it, _)| vec![(it.seed, it.steps); REPETITIONS]));
+    for more in runner.record(&again) {
+        more.outcomes
+            .into_iter()
+            .for_each(|it| recordings[more.seed as usize].add(it));
+    }
+
     let recordings: String = recordings.iter().map(ToString::to_string).collect();
     std::fs::write(
         file("linux.txt"),

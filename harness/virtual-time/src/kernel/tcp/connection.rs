@@ -82,6 +82,8 @@ pub(crate) struct Connection {
     pub(super) is_orphan: bool,
     /// True if it stands for a SYN cookie, of which Linux keeps no record: its SYN-ACK is not repeated.
     pub(super) is_cookie: bool,
+    /// True after `EHOSTUNREACH`, which Linux also leaves in the error queue.
+    has_queued_error: bool,
     pub(super) retry: Retry,
     pub(super) idle: Idle,
     pub(super) effects: Effects,
@@ -103,6 +105,7 @@ impl Connection {
             is_write_shut: false,
             is_orphan: false,
             is_cookie: false,
+            has_queued_error: false,
             retry: Retry::of_handshake(now),
             idle: Idle::since(now),
             effects: Effects::default(),
@@ -122,6 +125,7 @@ impl Connection {
     /// Ends the connection without telling the other side. What has arrived can still be read.
     pub(super) fn fail(&mut self, error: Errno, now: Time) {
         self.effects.error = Some(error);
+        self.has_queued_error = error == Errno::EHOSTUNREACH;
         self.end(now);
     }
 
@@ -159,7 +163,7 @@ impl Connection {
 
     /// Returns its states, in the constants of `poll`.
     pub(crate) fn ready(&self) -> u32 {
-        use ready::{HANG_UP, READ, READ_HANG_UP, WRITE, when};
+        use ready::{ERROR, HANG_UP, READ, READ_HANG_UP, WRITE, when};
 
         if self.state.is_handshake() {
             return 0;
@@ -168,6 +172,7 @@ impl Connection {
             | when(self.is_read_shut, READ | READ_HANG_UP)
             | when(self.is_write_shut || self.is_writable(), WRITE)
             | when(self.is_read_shut && self.is_write_shut, HANG_UP)
+            | when(self.has_queued_error, ERROR)
     }
 
     /// Returns up to `most` bytes. The result is empty at the end of the stream.
@@ -187,7 +192,7 @@ impl Connection {
         let known = self.announced.saturating_sub(self.received);
         let free = self.window_end().saturating_sub(self.received);
         let is_worth_it = known <= half && free >= (2 * known).max(half.min(MSS));
-        if is_worth_it && self.state.is_open() && !self.has_received_fin {
+        if is_worth_it && self.state.is_open() && !self.is_read_shut {
             self.send(Content::Ack);
         }
     }

@@ -70,7 +70,7 @@ impl Connection {
         if self.state.is_over() {
             return;
         }
-        self.idle.hear(now);
+        self.note_heard(now);
         self.queue.window_end = self.queue.window_end.max(segment.window_end);
 
         let has_lost = self.is_stalled() && segment.ack > self.queue.acked

@@ -92,7 +92,7 @@ impl Idle {
         }
     }
 
-    pub(super) fn hear(&mut self, now: Time) {
+    fn hear(&mut self, now: Time) {
         (self.last_heard, self.probes) = (now, 0);
     }
 
@@ -235,6 +235,14 @@ impl Connection {
         } else {
             (self.idle.probes, self.idle.last_probe) = (self.idle.probes + 1, now);
             self.send(Content::Probe);
+        }
+    }
+
+    /// Notes a segment from the other side, which postpones the next probe of either kind.
+    pub(super) fn note_heard(&mut self, now: Time) {
+        self.idle.hear(now);
+        if matches!(self.awaited(), Awaited::Window) {
+            self.retry.next = now + self.retry.interval;
         }
     }
 
