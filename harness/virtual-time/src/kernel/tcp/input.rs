@@ -73,7 +73,7 @@ impl Connection {
         self.note_heard(now);
         self.queue.window_end = self.queue.window_end.max(segment.window_end);
 
-        let has_lost = self.is_stalled() && segment.ack > self.queue.acked
+        let has_lost = self.retry.has_repeated && segment.ack > self.queue.acked
             || matches!(segment.content, Content::Gap) && !self.retry.is_recovering;
         if segment.ack > self.queue.acked {
             let was_writable = self.is_writable();

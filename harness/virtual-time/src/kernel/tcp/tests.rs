@@ -47,12 +47,17 @@ pub(in crate::kernel) fn settle(kernel: &mut Kernel) {
     }
 }
 
-pub(in crate::kernel) fn run_until(kernel: &mut Kernel, second: Time) {
-    while kernel.next_event() <= second * SECOND {
+fn run_for(kernel: &mut Kernel, duration: Time) {
+    let end = kernel.now + duration;
+    while kernel.next_event() <= end {
         kernel.now = kernel.next_event();
         kernel.advance();
     }
-    kernel.now = second * SECOND;
+    kernel.now = end;
+}
+
+pub(in crate::kernel) fn run_until(kernel: &mut Kernel, second: Time) {
+    run_for(kernel, second * SECOND - kernel.now);
 }
 
 /// Sets options of TCP, and switches keepalive on if there are any.
@@ -165,5 +170,66 @@ fn a_healed_connection_waits_for_its_next_retransmission_only_if_it_backs_off() 
         settle(&mut kernel);
         assert_eq!(kernel.now / (SECOND / 10), tenths);
         assert_eq!(kernel.read(server, 9), Ok(b"old, new".to_vec()));
+    }
+}
+
+#[test]
+fn all_of_a_long_write_follows_its_first_retransmission() {
+    let (mut kernel, client, server) = connected_between(1, 2);
+    kernel.set_backoff(true);
+    kernel.cut([(1, 2)]);
+    kernel.write(client, &[7; 100_000]).unwrap();
+    kernel.now = kernel.next_event();
+    kernel.advance();
+
+    kernel.cut([]);
+    settle(&mut kernel);
+    assert!(kernel.now < SECOND / 4);
+    assert_eq!(kernel.read(server, 1 << 20), Ok(vec![7; 100_000]));
+}
+
+/// Writes, reads, cuts and delays in any order. Whatever happens, the stream arrives whole soon after the last fault.
+#[test]
+fn a_stream_survives_any_faults_that_end() {
+    for seed in 0..300 {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let (mut kernel, client, server) = connected_between(1, 2);
+        let backs_off = rng.bool();
+        kernel.set_backoff(backs_off);
+        let (mut written, mut read) = (Vec::<u8>::new(), Vec::<u8>::new());
+
+        for _ in 0..40 {
+            match rng.u8(..6) {
+                0 => kernel.cut([(1, 2), (2, 1)].into_iter().filter(|_| rng.bool())),
+                1 => read.extend(
+                    kernel
+                        .read(server, rng.usize(1..200_000))
+                        .unwrap_or_default(),
+                ),
+                2 => kernel.hold_connection(client, rng.u64(..SECOND / 2)),
+                3 => run_for(&mut kernel, SECOND >> rng.u8(..14)),
+                _ => {
+                    let bytes = vec![rng.u8(..); 1 << rng.u8(..18)];
+                    let count = kernel.write(client, &bytes).unwrap_or(0);
+                    written.extend(&bytes[..count]);
+                }
+            }
+        }
+
+        kernel.release(client);
+        kernel.cut([]);
+        let limit = kernel.now + if backs_off { 14 * SECOND } else { SECOND };
+        while kernel.now < limit && kernel.ready(server) & ready::READ_HANG_UP == 0 {
+            read.extend(kernel.read(server, usize::MAX).unwrap_or_default());
+            run_for(&mut kernel, SECOND / 500);
+        }
+        read.extend(kernel.read(server, usize::MAX).unwrap_or_default());
+        assert!(
+            read == written,
+            "seed {seed}: {} of {} bytes",
+            read.len(),
+            written.len()
+        );
+        assert_eq!(kernel.read(server, 1), Ok(Vec::new()), "seed {seed}");
     }
 }

@@ -36,6 +36,8 @@ pub(super) struct Retry {
     first_timeout: Option<Time>,
     /// True until the tail loss probe is sent, which comes before the first timeout.
     may_probe: bool,
+    /// True if the oldest segment was repeated. If that helps, the later ones were lost too.
+    pub(super) has_repeated: bool,
     /// True if everything in flight has been repeated, so that further reports of a gap are old news.
     pub(super) is_recovering: bool,
 }
@@ -48,6 +50,7 @@ impl Retry {
             interval,
             first_timeout: None,
             may_probe: true,
+            has_repeated: false,
             is_recovering: false,
         }
     }
@@ -202,7 +205,7 @@ impl Connection {
             awaited if self.limit(awaited, false) <= now => self.fail(Errno::ETIMEDOUT, now),
             Awaited::Ack if std::mem::take(&mut self.retry.may_probe) => {
                 if !self.send_unsent(now) {
-                    self.repeat(MSS);
+                    self.try_again();
                 }
                 self.retry.next = now + TIMEOUT;
             }
@@ -219,7 +222,10 @@ impl Connection {
     pub(super) fn try_again(&mut self) {
         match self.awaited() {
             Awaited::Handshake => self.send_syn(true),
-            Awaited::Ack => self.repeat(MSS),
+            Awaited::Ack => {
+                self.retry.has_repeated = true;
+                self.repeat(MSS);
+            }
             Awaited::Window => self.send(Content::Probe),
             Awaited::Answer(_) | Awaited::End(_) | Awaited::Nothing => {}
         }
