@@ -17,7 +17,7 @@ use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
 use tribunal_engine::recovery::{
     Baseline, Ended, Record, Recoverable, UnusedCalls, Workload, fresh, operations, probes,
-    replicas, take_gaps,
+    reliability, replicas, take_gaps,
 };
 use tribunal_engine::run::system::SystemUnderTest;
 use tribunal_engine::run::system::drive::{Driver, End, Options};
@@ -269,6 +269,7 @@ impl<'a> Exam<'a> {
         operations::examine(self);
         let nodes = NodeSet::all(self.cluster.nodes());
         replicas::examine(self, &[nodes], NodeSet::EMPTY);
+        reliability::examine(self);
 
         let (world, mut result) = (&self.cluster.world, ExamResult::default());
         let doubt = if world.setup.time == Time::Real {

@@ -7,7 +7,6 @@ use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 use super::probes::{self, FLAKY_TRIES, client_nodes};
 use super::progress::{pursue, require};
 use super::record::{Record, Service};
-use super::reliability;
 use super::shortfall::Shortfall;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
@@ -26,7 +25,6 @@ pub fn examine(system: &mut dyn Recoverable) {
     if system.record().calls.is_some() {
         examine_kinds(system);
         examine_keys(system);
-        reliability::examine(system);
     }
 }
 

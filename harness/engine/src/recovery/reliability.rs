@@ -69,7 +69,13 @@ pub(super) fn measure(system: &mut dyn Recoverable) {
 }
 
 /// Requires as many nodes to serve each kind reliably as served it in the baseline.
-pub(super) fn examine(system: &mut dyn Recoverable) {
+///
+/// This comes after the exam of replicas. Its updates can lead to a new snapshot, which frees a replica that is stuck.
+pub fn examine(system: &mut dyn Recoverable) {
+    if system.record().calls.is_none() {
+        return;
+    }
+
     for counts in system.record().baseline.kinds.clone() {
         let has_stalled = !system.record().stalls.is_empty();
         if !has_stalled && required(counts.successes) > 0 && system.can_probe() {

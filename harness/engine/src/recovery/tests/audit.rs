@@ -156,6 +156,7 @@ impl Audit {
         let all = cluster.members();
         operations::examine(&mut cluster);
         replicas::examine(&mut cluster, &[all], NodeSet::EMPTY);
+        reliability::examine(&mut cluster);
         background::examine(&mut cluster);
         for plan in self.plans() {
             let leaders = cluster

@@ -25,7 +25,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::Generator;
 use tribunal_engine::recovery::progress::Watch;
 use tribunal_engine::recovery::{
-    self, Ended, Part, Recoverable, Work, fresh, operations, probes, replicas,
+    self, Ended, Part, Recoverable, Work, fresh, operations, probes, reliability, replicas,
 };
 use tribunal_engine::run::system::drive::{Driven, Driver, End};
 use tribunal_histories::{NodeId, NodeSet};
@@ -157,6 +157,7 @@ impl<'a> Recovery<'a> {
         if !self.needs_operator() && run.plan.trial.is_none() {
             let (sets, upgraded) = (run.plan.replica_groups(), nodes.upgraded(run));
             replicas::examine(self, &sets, upgraded);
+            reliability::examine(self);
             recovery::background::examine(self);
             self.await_once_only_lines();
         }
