@@ -124,6 +124,8 @@ pub(super) fn is_node_name(name: &str) -> bool {
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+pub(crate) const KEY_AS_NUMBER: &str = "key as number";
+
 /// Returns whether a placeholder stands for a part of the operation. Fails if it does, but is malformed.
 pub(crate) fn is_of_operation(placeholder: &str) -> Result<bool, String> {
     let (name, encoding) = placeholder
@@ -132,9 +134,9 @@ pub(crate) fn is_of_operation(placeholder: &str) -> Result<bool, String> {
     if !["key", "value", "old", "new"].contains(&name) && !name.starts_with("value.") {
         return Ok(false);
     }
-    if !["text", "number", "base64"].contains(&encoding) {
+    if !["text", "base64"].contains(&encoding) && placeholder != KEY_AS_NUMBER {
         return Err(format!(
-            "unknown encoding in {{{placeholder}}}; expected `as text`, `as number` or `as base64`"
+            "unknown encoding in {{{placeholder}}}; expected `as text`, `as base64`, or for a key `as number`"
         ));
     }
     Ok(true)

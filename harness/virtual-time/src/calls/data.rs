@@ -34,14 +34,19 @@ enum Envelope {
 }
 
 impl Supervisor {
-    fn progress(&self, call: &Call) -> usize {
+    pub(super) fn progress(&self, call: &Call) -> usize {
         self.threads
             .get(&call.thread)
             .map_or(0, |thread| thread.progress)
     }
 
     /// Ends a call that cannot continue, or lets it wait. If it has moved bytes, it returns their number, not an error.
-    fn pause(&mut self, call: &Call, done: usize, reply: Result<Reply, Errno>) -> CallResult {
+    pub(super) fn pause(
+        &mut self,
+        call: &Call,
+        done: usize,
+        reply: Result<Reply, Errno>,
+    ) -> CallResult {
         if let (Ok(_), Some(thread)) = (&reply, self.threads.get_mut(&call.thread)) {
             thread.progress = done;
         }
@@ -97,11 +102,14 @@ impl Supervisor {
             .kernel
             .socket(id)
             .is_ok_and(|it| it.style == libc::SOCK_STREAM);
-        let least = match self.kernel.socket(id) {
-            _ if !is_stream || peeks => 0,
-            _ if flags & libc::MSG_WAITALL != 0 => into.length(),
-            socket => socket?.low_water().min(into.length()),
-        };
+        let least = self.least_to_receive(id, into.length(), flags);
+        if peeks
+            && self.kernel.awaits_bytes(id, least)
+            && let Ok(wait) = block(self)
+        {
+            return Ok(wait);
+        }
+
         let mut done = self.progress(call);
         let message = loop {
             // An error that follows some bytes is left for the next call.
@@ -117,7 +125,7 @@ impl Supervisor {
                 into.scatter(done, &message.bytes)?;
             }
             done += message.bytes.len();
-            if done >= least || message.bytes.is_empty() || !message.passed.is_empty() {
+            if peeks || done >= least || message.bytes.is_empty() || !message.passed.is_empty() {
                 break message;
             }
         };
@@ -132,6 +140,16 @@ impl Supervisor {
             done += message.cut_off;
         }
         self.fill_envelope(call, id, envelope, message, done, flags)
+    }
+
+    /// Returns for how many of `length` bytes a read waits, beyond the first.
+    fn least_to_receive(&self, id: ObjectId, length: usize, flags: i32) -> usize {
+        match self.kernel.socket(id) {
+            Ok(socket) if socket.style != libc::SOCK_STREAM => 0,
+            Ok(_) if flags & libc::MSG_WAITALL != 0 => length,
+            Ok(socket) => socket.low_water().min(length),
+            Err(_) => 0,
+        }
     }
 
     /// Tells a program what came with the `length` bytes that it has received.
@@ -262,6 +280,13 @@ impl Supervisor {
             } else {
                 most
             };
+            // A Unix socket reports a reset only to a sender that was waiting.
+            if call.again.is_some()
+                && self.kernel.stream(id).is_some()
+                && let Err(error) = self.kernel.take_error(id)
+            {
+                return self.pause(call, done, Err(error));
+            }
             message.bytes = from.gather(done, most)?;
             match self.send_part(call, id, &message, flags) {
                 Ok(count) => done += count,

@@ -137,20 +137,30 @@ fn integer(
 }
 
 /// Returns the value that Linux stores for a valid one.
-fn rounded(option: (i32, i32), value: i32) -> i32 {
+fn rounded(socket: &Socket, option: (i32, i32), value: i32) -> i32 {
     match (option, value) {
-        ((SOL_SOCKET, libc::SO_RCVLOWAT), ..0) => LOW_WATER_MAX,
-        ((SOL_SOCKET, libc::SO_RCVLOWAT), _) => value.clamp(1, LOW_WATER_MAX),
+        ((SOL_SOCKET, libc::SO_RCVLOWAT), _) => {
+            let most = match socket.option(SOL_SOCKET, libc::SO_RCVBUF) {
+                _ if !socket.is_tcp() => i32::MAX,
+                size => size.map_or(LOW_WATER_MAX, |it| it / 2),
+            };
+            if value < 0 {
+                most
+            } else {
+                value.clamp(1, most)
+            }
+        }
         ((IPPROTO_TCP, libc::TCP_LINGER2), 0) => FIN_TIMEOUT,
         ((IPPROTO_TCP, libc::TCP_LINGER2), _) => value.clamp(-1, 120),
         ((IPPROTO_TCP, libc::TCP_WINDOW_CLAMP), 0) => 0,
         ((IPPROTO_TCP, libc::TCP_WINDOW_CLAMP), _) => value.max(1152),
         // It ends at a retransmission of the SYN-ACK: after 1 s, 3 s, 7 s and so on.
         ((IPPROTO_TCP, libc::TCP_DEFER_ACCEPT), _) => {
-            (value.clamp(0, 127).cast_unsigned() + 1)
-                .next_power_of_two()
-                .cast_signed()
-                - 1
+            let (mut total, mut intervals) = (0, (0..255).map(|it| 120.min(1 << it.min(7))));
+            while let Some(interval) = intervals.next().filter(|_| total < value) {
+                total += interval;
+            }
+            total
         }
         _ => value,
     }
@@ -205,11 +215,10 @@ pub(super) fn setsockopt(
                 (Between(least, most), value) if (least..=most).contains(&value) => value,
                 _ => return Err(Errno::EINVAL),
             };
-            supervisor
-                .kernel
-                .socket_mut(id)?
+            let socket = supervisor.kernel.socket_mut(id)?;
+            socket
                 .options
-                .insert(option, rounded(option, value));
+                .insert(option, rounded(socket, option, value));
         }
     }
     supervisor.kernel.apply_options(id);

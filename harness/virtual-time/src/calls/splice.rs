@@ -58,7 +58,26 @@ pub(super) fn sendfile(
     count: usize,
 ) -> CallResult {
     let sides = [(from, offset), (to, call.pointer(0))];
-    transfer(supervisor, call, sides, count, 0)
+    let is_to_socket = supervisor
+        .object_of(call, to)
+        .is_some_and(|it| supervisor.kernel.socket(it).is_ok());
+    if !is_to_socket {
+        return transfer(supervisor, call, sides, count, 0);
+    }
+
+    // Like `send`, it waits until the socket has taken everything.
+    let mut done = supervisor.progress(call);
+    loop {
+        match transfer(supervisor, call, sides, count - done, 0) {
+            Ok(Reply::Result(moved)) => {
+                done += moved as usize;
+                if moved == 0 || done == count {
+                    return Ok(Reply::Result(done as i64));
+                }
+            }
+            reply => return supervisor.pause(call, done, reply),
+        }
+    }
 }
 
 pub(super) fn splice(

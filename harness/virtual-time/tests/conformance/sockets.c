@@ -151,6 +151,21 @@ CASE(low_water_marks) {
     SHOW(unsent);
 }
 
+CASE(waiting_for_everything) {
+    int listener = listener_at(7028), client = tcp(), file = open("large", O_RDWR | O_CREAT, 0600);
+    connect(client, PORT(7028), 16);
+    int server = CALL(accept, listener);
+    ftruncate(file, 9000000);
+    if (!fork()) {
+        write(server, "ab", 2), usleep(20000), write(server, "cd", 2);
+        for (long left = 9000000; left > 0;) left -= read(server, buffer, sizeof buffer);
+        _exit(0);
+    }
+    CALL(recvfrom, client, buffer, 4, MSG_PEEK | MSG_WAITALL);
+    CALL(sendfile, client, file, NULL, 9000000);
+    wait(NULL);
+}
+
 CASE(an_edge_follows_each_datagram) {
     int sender = udp(), set = epoll_create1(0);
     epoll_ctl(set, EPOLL_CTL_ADD, sender, &(struct epoll_event){EPOLLOUT | EPOLLET});
@@ -161,7 +176,7 @@ CASE(an_edge_follows_each_datagram) {
 }
 
 CASE(rounded_options) {
-    int names[] = {TCP_SYNCNT, TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_DEFER_ACCEPT}, values[] = {-1, 0, 1, 5, 100};
+    int names[] = {TCP_SYNCNT, TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_DEFER_ACCEPT}, values[] = {-1, 0, 1, 5, 300};
     for (int name = 0; name < 4; name++)
         for (int value = 0; value < 5; value++) {
             int own = tcp();

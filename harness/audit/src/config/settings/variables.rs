@@ -12,8 +12,8 @@ use crate::config::error::{ConfigError, Text};
 use crate::config::group::container::DATA;
 use crate::config::limits::{Expansion, check_items, check_nesting, check_sum};
 use crate::config::placeholders::{
-    LITERAL_BRACES, NAMES, Piece, SPREAD, is_id, is_node_name, is_of_operation, is_taken, meant,
-    pieces, replace_placeholders, split_braced, split_sum,
+    KEY_AS_NUMBER, LITERAL_BRACES, NAMES, Piece, SPREAD, is_id, is_node_name, is_of_operation,
+    is_taken, meant, pieces, replace_placeholders, split_braced, split_sum,
 };
 use crate::config::tables::client::{REDIRECTS, templates};
 use crate::config::topology::{Addresses, ProcessOwner};
@@ -278,6 +278,11 @@ impl TemplateVars<'_> {
         for (place, text, is_request) in texts {
             let checked = replace_placeholders(text, &mut |name| {
                 let name = name.split_once(" is ").map_or(name, |(name, _)| name);
+                if name == KEY_AS_NUMBER && tables.workload.contains_key(self.workload) {
+                    let why =
+                        "is for built-in workloads: give your own integer keys, and write {key}";
+                    return Err(format!("{{{name}}} {why}"));
+                }
                 let is_own_id = is_id(name) && self.value(name).is_err();
                 if !(is_request && (is_own_id || is_of_operation(name)?)) {
                     arguments.extend([name.to_owned(), self.value(name)?]);

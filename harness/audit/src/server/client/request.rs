@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 use tribunal_histories::Value;
 
 use crate::config::error::{CommandLine, Text};
-use crate::config::placeholders::replace_placeholders;
+use crate::config::placeholders::{KEY_AS_NUMBER, replace_placeholders};
 use crate::config::tables::client::OperationTable;
 use crate::output::shown;
 
@@ -115,14 +115,13 @@ impl Placeholders<'_> {
         if let Some((name, wanted)) = placeholder.split_once(" is ") {
             return Ok((self.text(name)? == wanted).into());
         }
-        if placeholder == "key as number" && self.call["key"].is_null() {
-            return Ok(0.into());
+        if placeholder == KEY_AS_NUMBER {
+            return number_of(&self.call["key"]);
         }
         if let Some((name, encoding)) = placeholder.split_once(" as ") {
             let text = self.text(name)?;
             return Ok(match encoding {
                 "base64" => BASE64_STANDARD.encode(text).into(),
-                "number" => number_of(&text)?,
                 _ => text.into(),
             });
         }
@@ -138,16 +137,17 @@ impl Placeholders<'_> {
     }
 }
 
-/// Returns the integer that a text is. A name such as `x` or `w12` gets one of its own, as a numeral in base 36.
-fn number_of(text: &str) -> Result<Json, String> {
-    let is_name =
-        text.starts_with(|it: char| it.is_ascii_lowercase()) && !text.contains(char::is_uppercase);
-    let number = i64::from_str_radix(text, if is_name { 36 } else { 10 });
-    let why = |_| {
-        format!(
-            "`as number` needs an integer, or a short name of small letters and digits, but got '{}'",
-            shown(text)
-        )
-    };
-    number.map(Json::from).map_err(why)
+/// Returns the integer for a key of a built-in workload. These keys are all integers, or all short names such as `x` and
+/// `w12`, which are read as numerals in base 36.
+fn number_of(key: &Json) -> Result<Json, String> {
+    match key {
+        Json::Null => Ok(0.into()),
+        Json::String(name) => {
+            let number = u64::from_str_radix(name, 36);
+            number
+                .map(Json::from)
+                .map_err(|why| format!("{key} has no number: {why}"))
+        }
+        _ => Ok(key.clone()),
+    }
 }

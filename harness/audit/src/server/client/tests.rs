@@ -134,11 +134,9 @@ fn a_request_can_have_ids_and_a_number_for_its_key() {
         assert!(sent.starts_with(&format!("GET /1/7/{expected} ")), "{sent}");
     }
 
-    let (sent, outcome) = exchange(&HTTP.replace("/{key}", "/{key as number}"), READ, DONE);
-    assert!(
-        sent.is_empty() && outcome.contains("needs an integer"),
-        "{outcome}"
-    );
+    let own = file + "[workload.own]\nmix = [{ f = 'read', key = 'a' }]\nmodel = 'register'";
+    let own = own.replace("[client]", "[client]\nworkloads = ['own']");
+    assert!(parse(&own).unwrap_err().contains("integer keys"));
 }
 
 #[test]

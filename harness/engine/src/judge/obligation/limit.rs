@@ -55,7 +55,7 @@ table! {
         NoPreemption => EveryRun, None,
             "races between two system calls: this machine has no hardware breakpoints to pre-empt threads";
         LocksNotFound { program: String } => EveryRun, None,
-            "races at the locks of {program}: its table of functions cannot be read, so build it with Go 1.18 or later";
+            "races at the locks of {program}: none of its own was found; if it has any, build it with Go 1.18 or later";
         RunningDatabase => EveryRun, None,
             "crashes, partitions and power failures: they need a subject file that starts the database";
         WorkloadsNotRun { names: String } => EveryRun, None,

@@ -40,6 +40,12 @@ impl Kernel {
         }
     }
 
+    /// Returns whether a TCP socket has fewer than `count` bytes, and may get more.
+    pub(crate) fn awaits_bytes(&self, socket: ObjectId, count: usize) -> bool {
+        let connection = self.connection(socket);
+        connection.is_some_and(|it| it.unread() < count && !it.is_read_shut)
+    }
+
     /// Returns all bytes that a TCP socket has, if they are at most `most`, and if a read after them would have to wait.
     pub(crate) fn peek_all(&self, socket: ObjectId, most: usize) -> Option<Vec<u8>> {
         let connection = self.connection(socket)?;
