@@ -9,7 +9,6 @@ use tribunal_engine::recovery::outages::{self, Demand, Hints};
 use tribunal_engine::recovery::replicas::Replicas;
 use tribunal_engine::recovery::{Method, OutagePlan, Recoverable, probes};
 use tribunal_engine::run::coverage::Coverage;
-use tribunal_engine::subject::{Sampling, Subject};
 use tribunal_histories::NodeSet;
 use tribunal_protocols::draw::{Domain, Draw};
 
@@ -78,8 +77,7 @@ impl Recovery<'_> {
 
         // Many runs of a search share the seed of their warm-up.
         let turn = Draw::keyed(run.seed, Domain::Nemesis, run.log.digest().0, 1).below(FULL_EVERY);
-        let tests_promise = plan.settings.tables.faults.tolerates.is_some()
-            && plan.describe().sampling != Sampling::Search;
+        let tests_promise = plan.settings.tables.faults.tolerates.is_some();
         let is_full = run.is_scripted || !run.profile.has_overlap || tests_promise || turn == 0;
         let is_sampled = |replicas: NodeSet| {
             !replicas.without(reporting).is_empty()

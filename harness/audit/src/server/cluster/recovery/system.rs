@@ -5,7 +5,6 @@ use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
 use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
 use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
 use tribunal_engine::run::system::inject;
-use tribunal_engine::subject::{Sampling, Subject};
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::{Recovery, patience};
@@ -149,8 +148,8 @@ impl Recoverable for Recovery<'_> {
 
     fn is_thorough(&self) -> bool {
         let run = &self.cluster.run;
-        let is_search = run.plan.describe().sampling == Sampling::Search;
-        !run.is_scripted && (!is_search || run.profile.choices.is_sequential)
+        let has_given_length = !run.plan.search.shortens;
+        !run.is_scripted && (has_given_length || run.profile.choices.is_sequential)
     }
 
     fn timeouts_us(&mut self, waited_us: u64) -> Vec<u64> {
