@@ -85,10 +85,11 @@ def write_subject(folder: Path, script: str) -> Path:
 
 @pytest.mark.filterwarnings("error")
 def test_real_time_is_a_warning_unless_it_was_asked_for(tribunal: Tribunal, tmp_path: Path) -> None:
-    subject = write_subject(tmp_path, "test $(uname -n) != world && exec sleep 60")
+    # Virtual time refuses this call.
+    subject = write_subject(tmp_path, "unshare --user true && exec sleep 60")
     tribunal.audit(subject, faults="none", time_limit=0.2, real_time=True)
 
-    with pytest.warns(RealTimeWarning, match="n1 exited") as caught:
+    with pytest.warns(RealTimeWarning, match="system call unshare") as caught:
         tribunal.audit(subject, faults="none", time_limit=0.2)
     assert caught[0].filename == __file__
 
