@@ -168,5 +168,6 @@ fn a_rate_may_be_a_fraction() {
         .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
     let run = lines.find(|line| line["event"] == "run").unwrap();
     let operations = run["operations"]["ok"].as_u64().unwrap();
-    assert!((20..45).contains(&operations), "{run}");
+    // 30 operations of the workload, and about 40 probes.
+    assert!((20..90).contains(&operations), "{run}");
 }

@@ -183,8 +183,13 @@ fn other_events_of_a_replica_do_not_stand_in_for_missing_ones() {
         audit.replace("limit 2", "limit 8")
     ));
 
-    place.write("n3.txt", format!("{APPEND}\n"));
-    for (required, code) in [("log-matching", 0), ("total-order", 2)] {
+    let of_witness = APPEND.replace(r#","value":"v""#, "");
+    for (append, required, code) in [
+        (&*of_witness, "log-matching", 0),
+        (&*of_witness, "total-order", 2),
+        (APPEND, "log-matching", 2),
+    ] {
+        place.write("n3.txt", format!("{append}\n"));
         place.write("replicas.toml", format!("{plain}require = ['{required}']"));
         place.run_all(&format!("{code} {audit} none => n3 printed no `apply`"));
     }
@@ -351,9 +356,12 @@ fn a_quorum_is_missing_only_if_its_voters_report_events() {
     );
 
     place.write("n2.late", event(r#""term","term":1"#));
-    audits(&place, audit, "2 => n1.log is written in batches");
-
-    let by_line = late.replace("& cat", "& sed -u -n p");
-    place.write("replicas.toml", REPLICAS.replacen("cat", &by_line, 1));
-    audits(&place, audit, "1 -v => without a majority");
+    for (printer, expected) in [
+        ("echo up; cat", "2 => n1.log is written in batches"),
+        ("sed -u -n p", "1 -v => without a majority"),
+    ] {
+        let command = late.replace("& cat", &format!("& {printer}"));
+        place.write("replicas.toml", REPLICAS.replacen("cat", &command, 1));
+        audits(&place, audit, expected);
+    }
 }

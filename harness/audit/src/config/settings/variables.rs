@@ -278,7 +278,7 @@ impl TemplateVars<'_> {
         for (place, text, is_request) in texts {
             let checked = replace_placeholders(text, &mut |name| {
                 let name = name.split_once(" is ").map_or(name, |(name, _)| name);
-                if name == KEY_AS_NUMBER && tables.workload.contains_key(self.workload) {
+                if name == KEY_AS_NUMBER && !tables.workload.is_empty() {
                     let why =
                         "is for built-in workloads: give your own integer keys, and write {key}";
                     return Err(format!("{{{name}}} {why}"));

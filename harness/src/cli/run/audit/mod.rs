@@ -6,6 +6,7 @@ mod level;
 pub(crate) mod maelstrom;
 mod plan;
 mod stored;
+mod stored_load;
 
 use std::ffi::OsString;
 use std::time::Duration;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_audit::server::{EvidenceSource, NetworkKind, SqlIsolation, Technique};
 
-use super::super::stored::StoredLoad;
+use super::super::stored_load::StoredLoad;
 use super::Args;
 use crate::cli::{AnswerArgs, SeedArgs};
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_audit::maelstrom::{Distribution, Faults, Topology};
 
 use super::super::Nodes;
-use super::super::stored::StoredLoad;
+use super::super::stored_load::StoredLoad;
 use super::Args;
 use crate::cli::{AnswerArgs, SeedArgs};
 
