@@ -101,7 +101,8 @@ slow_tests() {
     ci/install.sh chromium axe etcd mariadb postgres redis go
     [ -n "${QUICK:-}" ] || export FULL_VOLUME=1
     # The tests of layouts bound their share of refusals, which holds only for their own seeds.
-    SEED=0 cargo_test --tests --no-fail-fast -- "$(size --include-ignored --ignored)" --skip matrix:: --skip external_histories
+    SEED=0 cargo_test --tests --no-fail-fast -- "$(size --include-ignored --ignored)" --skip matrix:: --skip external_histories \
+        --skip in_namespaces_of_linux
 }
 
 check_tools() {

@@ -152,7 +152,7 @@ pub(super) struct Context {
     pub(super) has_own_quorums: bool,
     /// The properties that are checked although correct systems break them, by their codes or names.
     pub(super) required: Arc<[String]>,
-    /// Whether terms are pairs, once one has shown that.
+    /// True if terms are pairs, and `None` before the first term.
     pub(super) has_term_pairs: Option<bool>,
     /// Two nodes can disagree only if there are two values, and break a promise only if there are two ballots.
     pub(super) values: Variety<Payload>,

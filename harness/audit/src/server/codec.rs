@@ -54,9 +54,9 @@ struct ClientReply {
     /// True if the client keeps nothing of an operation with an unknown outcome, so that it need not be restarted.
     #[serde(default)]
     reusable: bool,
-    /// How the built-in client came to its result, if a reader of the history would not expect that.
+    /// An explanation of a result that a reader of the history would not expect, from the built-in client.
     remark: Option<String>,
-    /// Whether the node has replied to an operation that did not succeed.
+    /// True if the node has replied to an operation that did not succeed.
     replied: Option<bool>,
     /// What the built-in client knows about its error.
     detail: Option<Detail>,

@@ -202,7 +202,7 @@ pub struct Work {
     pub blame: Blame,
     /// A measure that grows whenever the part makes progress, such as a term and an index.
     pub done: (u64, u64),
-    /// How often it has done the same work again since then.
+    /// The number of times that it has repeated the same work since then.
     #[serde(default)]
     pub repeats: u64,
     /// Its last error, or its state.

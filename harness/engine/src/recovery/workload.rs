@@ -28,7 +28,7 @@ pub struct Ended {
     pub value: Value,
     /// True if its client never replied.
     pub is_timeout: bool,
-    /// Whether the node replied, if the client says that.
+    /// True if the node replied, and `None` if the client has not said.
     pub has_reply: Option<bool>,
     pub at_us: u64,
     /// The number of faults so far, including their ends.

@@ -203,8 +203,8 @@ fn a_world_answers_as_linux_did() {
 }
 
 #[test]
-#[ignore = "runs on Linux in real time, and replaces the recordings"]
-fn record() {
+#[ignore = "replaces the recordings: run it by hand after a change of the generator"]
+fn record_in_namespaces_of_linux() {
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
     let runner = Runner::new();
     let mut recordings = runner.record_seeds(RECORDED_SEEDS);
@@ -228,8 +228,8 @@ fn record() {
 }
 
 #[test]
-#[ignore = "runs on Linux in real time"]
-fn fresh_scripts_agree() {
+#[ignore = "depends on load: run it by hand after a change of the TCP"]
+fn fresh_scripts_agree_in_namespaces_of_linux() {
     let seeds = std::env::var("SEEDS").expect("SEEDS, such as 1000..1200");
     let (first, end) = seeds.split_once("..").expect("a range of seeds");
     let seeds = first.parse().unwrap()..end.parse().unwrap();

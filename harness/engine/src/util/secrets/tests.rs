@@ -1,3 +1,5 @@
+//! Tests how secrets are recognised and hidden.
+
 use super::*;
 
 fn with_variables(variables: &[(&str, &str)]) -> Secrets {

@@ -43,7 +43,7 @@ pub(crate) struct ClientThread {
     pub(crate) ended_nodes_at_call: u64,
     /// True if the audit has stopped waiting for it.
     pub(crate) has_timed_out: bool,
-    /// Whether the node has replied to its operation, if the client has said that.
+    /// True if the node has replied to its operation, and `None` if the client has not said.
     pub(crate) has_reply: Option<bool>,
     /// The request for that operation, while the client repeats an earlier one for a self-test.
     pub(crate) postponed: Option<String>,
