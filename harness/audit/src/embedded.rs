@@ -12,7 +12,6 @@ use std::sync::OnceLock;
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::plan::workload::Entry;
-use tribunal_engine::util::command::quoted;
 use tribunal_histories::{EventRecord, History, Kind, Value};
 
 /// Marks the error of an operation whose client has panicked: `["panic", MESSAGE]`.
@@ -60,20 +59,6 @@ impl Host {
     /// If it already does.
     pub fn install(self) {
         HOST.set(self).expect("a process has one audit");
-    }
-
-    /// Returns the command that runs the test with flags such as `("seed", "4")`.
-    pub fn command(&self, flags: &[(&str, String)]) -> String {
-        let mut variables = String::new();
-        for (name, value) in flags {
-            if ["seed", "seeds", "budget"].contains(name) {
-                variables += &format!("TRIBUNAL_{}={value} ", name.to_uppercase());
-            }
-        }
-        match &self.test {
-            Some(test) => format!("{variables}cargo test {}", quoted(test)),
-            None => format!("{variables}cargo run"),
-        }
     }
 
     /// Returns why a run proves nothing: a client has panicked, or a kind of operation did not succeed again after the

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
-use tribunal_engine::judge::{Judged, Operations, holds};
+use tribunal_engine::judge::{AVAILABILITY, Judged, Operations, holds};
 use tribunal_engine::run::system::drive::{Driven, End};
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, NodeId};
@@ -26,9 +26,6 @@ pub(crate) fn attributed_to(part: &str, mut verdict: Verdict) -> Verdict {
     part.clone_into(&mut verdict.checker);
     verdict
 }
-
-/// The property that enough operations succeed.
-pub const AVAILABILITY: &str = "availability";
 
 /// The property that a run completes.
 const RUN: &str = "run";

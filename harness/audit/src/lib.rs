@@ -30,7 +30,6 @@
 pub mod assertions;
 pub mod clock;
 pub mod command;
-pub mod compression;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/config.rs")]
 mod config;
 pub mod embedded;
@@ -54,7 +53,6 @@ pub mod timeline;
 pub mod world;
 
 pub use config::events::log_patterns;
-pub use ending::AVAILABILITY;
 pub use ending::Availability;
 pub use events::{quote_line, stored as stored_logs};
 pub use time::Time;

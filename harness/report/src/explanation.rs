@@ -20,6 +20,9 @@ use crate::{sentences, table};
 /// How many rows the table of a finding has at most. The last ones matter most.
 const ROWS_MAX: usize = 60;
 
+/// The most rows that a `#[test]` prints of a run that could not be shrunk completely.
+const TEST_ROWS_MAX: usize = 20;
+
 /// A failure in words, with the data from which pages draw it.
 #[derive(Clone, Debug)]
 pub struct Explanation<'a> {
@@ -196,6 +199,15 @@ impl<'a> Explanation<'a> {
             .more_links
             .extend(commands.map(|command| Fact::new("shrunk", command)));
         explanation
+    }
+
+    /// Leaves out the rows of a long run that was not shrunk completely. They would bury the operations that conflict.
+    pub fn drop_long_table(&mut self, finding: &Finding) {
+        let is_minimal = finding.shrinking.as_ref().is_some_and(|done| done.minimal);
+        let has_summary = !self.summary.moments.is_empty();
+        if !is_minimal && has_summary && self.table.len() > TEST_ROWS_MAX {
+            self.table.clear();
+        }
     }
 
     /// Adds those sentences of a search to the reasons that the verdict on its replay lacks.

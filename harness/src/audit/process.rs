@@ -18,13 +18,13 @@ use serde_json::{Value, json};
 use tribunal_audit::embedded::Host;
 use tribunal_engine::plan::workload::Entry;
 use tribunal_report::exit::Exit;
-use tribunal_simulator::testing::regressions::Regressions;
+use tribunal_session::files::keepable::Keepable;
+use tribunal_simulator::testing::regressions::{self, Regressions};
 use tribunal_simulator::testing::seeds::{self, Seeds};
-use tribunal_simulator::testing::{Failure, Reason, regressions};
+use tribunal_simulator::testing::{Failure, Reason};
 
 use super::settings::{Settings, literal};
 use super::{Audited, client, workload};
-use crate::cli::files::keepable::Keepable;
 
 /// The beginning of the argument that gives a process its role. On standard output, it precedes the report.
 const MARKER: &str = "tribunal-audit=";

@@ -11,13 +11,14 @@ use tribunal_audit::load::Clients;
 use tribunal_audit::server::NODES_MAX;
 use tribunal_engine::util::secrets;
 use tribunal_histories::SortedMap;
+use tribunal_session::options::MessageFormat;
 use tribunal_simulator::calls;
 use tribunal_simulator::testing::Topic;
 use tribunal_simulator::testing::seeds::Seeds;
 
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::job::Job;
-use crate::cli::{MessageFormat, Resolved, parse_audit};
+use crate::cli::{Resolved, parse_audit};
 
 /// The additional time that a client has to report its own timeout, before it is replaced.
 const GRACE: Duration = Duration::from_millis(100);

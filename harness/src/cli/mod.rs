@@ -3,10 +3,8 @@
 //! The verdict goes to standard output, and progress to standard error. Subcommands are grouped by their stage.
 
 pub(crate) mod files;
-mod interrupt;
 mod investigate;
 mod judge;
-mod parallel;
 pub(crate) mod plan;
 mod report;
 pub(crate) mod run;
@@ -27,28 +25,24 @@ use tribunal_live::node_process;
 use tribunal_live::node_process::NodeArgs;
 use tribunal_maelstrom as maelstrom;
 use tribunal_protocols::registry::Protocol;
-pub(crate) use tribunal_report::paragraph::wrapped;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_session::files::outputs;
+use tribunal_session::options::MessageFormat;
+use tribunal_session::options::values::named;
 use tribunal_simulator::runner::runner;
 
-pub(crate) use exit::{EXIT_CODES, Exit, Failure};
-use files::{clean, outputs};
-pub(crate) use interrupt::{interrupted, unless_interrupted};
+use files::clean;
 use investigate::{keep, logs, replay, shrink};
 use judge::{check, convert, generate};
-pub(crate) use parallel::{in_parallel, jobs};
-pub(crate) use plan::answer::{AnswerArgs, MessageFormat};
 use plan::pinned::{Pinned, without_variables};
 pub(crate) use plan::profile::Resolved;
 use plan::profile::without_empty_variables;
-pub(crate) use plan::seeds::{SeedArgs, seed};
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
-use plan::values::{OnOff, named};
 use plan::{help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
 pub use run::mutation;
-pub(crate) use run::session::{Regressions, SweepCommand};
 use run::{audit, bugs, campaign, explore, simulate, spread, world};
 pub use setup::manual::PAGES;
 pub use setup::{catalogue, reference};
@@ -202,7 +196,7 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     cli.color.write_global();
     log::init().map_err(Failure::usage)?;
     tribunal_checkers::validate_skipped_methods().map_err(Failure::usage)?;
-    outputs::check_all(&resolved, cli.command.main_output())?;
+    plan::outputs::check_all(&resolved, cli.command.main_output())?;
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
         CliCommand::Simulate(args) => simulate::run(args, &resolved),

@@ -23,11 +23,12 @@ use tribunal_engine::judge::obligation::EventSource;
 use tribunal_histories::NodeId;
 use tribunal_histories::format::decode;
 use tribunal_histories::protocol_events::{Protocol, has_event};
+use tribunal_session::input::compression::decompressed;
+
+use crate::output::{file_name, shown, without_colours};
 
 pub use self::pattern::EventPattern;
 pub use self::tail::EventTail;
-use crate::compression::decompressed;
-use crate::output::{file_name, shown, without_colours};
 
 /// What the events of a run have shown.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -52,7 +52,7 @@ impl ProcessTime {
 }
 
 /// Returns the processor time of each part of the audit so far, the largest first. Empty if no world was measured.
-pub fn cpu_times() -> Vec<(&'static str, Duration)> {
+pub(super) fn cpu_times() -> Vec<(&'static str, Duration)> {
     let mut parts = BTreeMap::new();
     for (consumer, time) in cpu::used() {
         let name = match consumer {

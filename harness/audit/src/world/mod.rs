@@ -50,10 +50,10 @@ use tribunal_engine::subject::{
 use tribunal_engine::util::log;
 use tribunal_histories::{History, NodeId};
 use tribunal_report::progress::note;
+use tribunal_session::sweep::Programs;
 use tribunal_virtual_time::{BLOCKED, REFUSED_CALLS};
 
 use copies::FreshCopy;
-pub use cpu::cpu_times;
 pub use environment::Environment;
 pub use inner::{INNER_RUN, InnerRun, JudgedApart};
 pub use input::RunInput;
@@ -79,6 +79,12 @@ pub use tribunal_virtual_time::{Branch, Outcome};
 use value_probe::Probed;
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
 pub use versions::versions;
+
+/// Measures the programs of worlds for a report.
+pub const PROGRAMS: Programs = Programs {
+    versions,
+    cpu_times: cpu::cpu_times,
+};
 
 /// The time from the end of a warm-up to the first branch. Operations that were in flight end meanwhile.
 const AFTER_WARM_UP: Duration = Duration::from_millis(20);

@@ -15,6 +15,9 @@ pub use crate::run::coverage::Operations;
 /// The name of the violation if a cluster does not answer in time.
 pub const LIVENESS: &str = "liveness";
 
+/// The property that enough operations succeed.
+pub const AVAILABILITY: &str = "availability";
+
 /// The name of the part of a verdict that says that all cluster properties hold.
 pub const CLUSTER_PROPERTIES: &str = "properties";
 

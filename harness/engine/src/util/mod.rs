@@ -5,6 +5,7 @@ pub mod deadline;
 pub mod log;
 pub mod machine;
 pub mod moment;
+pub mod parse;
 pub mod quantity;
 pub mod renamed;
 pub mod secrets;

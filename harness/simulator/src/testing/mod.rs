@@ -99,7 +99,6 @@ pub use outcome::{Covered, Failure, Reason};
 #[cfg(feature = "html")]
 pub use page::page_of;
 pub use service::{Call, Service, explore_service, simulate_service};
-pub use test_run::drop_long_table;
 pub use tribunal_engine::run::coverage::Topic;
 pub use tribunal_exploration::{Asked, Fairness, Reductions, Strategy};
 

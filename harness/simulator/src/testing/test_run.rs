@@ -34,9 +34,6 @@ const STUCK: Duration = Duration::from_secs(75);
 /// The number of seeds, unless the test or the environment names others.
 const USUAL_SEEDS: u64 = 100;
 
-/// The most rows of steps or operations that are printed of a run that could not be shrunk completely.
-const ROWS_MAX: usize = 20;
-
 /// One seed in this many runs twice, and both runs must be equal.
 const TWICE_EVERY: u64 = 16;
 
@@ -103,15 +100,6 @@ pub(super) fn unless_stuck<T: Send + 'static>(
             STUCK.as_secs()
         ))
     })
-}
-
-/// Leaves out the rows of a long run that was not shrunk completely. They would bury the operations that conflict.
-pub fn drop_long_table(explanation: &mut Explanation<'_>, finding: &Finding) {
-    let is_minimal = finding.shrinking.as_ref().is_some_and(|done| done.minimal);
-    let has_summary = !explanation.summary.moments.is_empty();
-    if !is_minimal && has_summary && explanation.table.len() > ROWS_MAX {
-        explanation.table.clear();
-    }
 }
 
 /// A test of any subject.
@@ -207,7 +195,7 @@ impl TestRun<'_> {
         if let Some(folder) = self.trace_dir {
             report.links = files::write(folder, &report, &finding.history, finding.trace.as_ref());
         }
-        drop_long_table(&mut report.failures[0], &finding);
+        report.failures[0].drop_long_table(&finding);
         Failure::new(reason, text_of(&report))
     }
 

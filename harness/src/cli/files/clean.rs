@@ -6,14 +6,14 @@ use std::{fs, io};
 
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::{LATEST, is_link_to_run};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::folder::{is_in_use, is_run};
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
+use tribunal_session::files::read_json;
+use tribunal_session::options::OUT_DIR;
 
-use super::recording::read_json;
-use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure};
 
 const HELP: Help = Help {
     examples: &[

@@ -5,18 +5,15 @@ use std::path::{Path, PathBuf};
 
 use regex_lite::Regex;
 use tribunal_engine::util::quantity::counted;
-use tribunal_histories::file;
-use tribunal_histories::format::EDN_COMMENT;
-use tribunal_histories::format::decode;
 use tribunal_histories::format::{
-    self, Alternatives, Control, Hints, LoadError, ReadError, Reading, Rereading,
+    self, Alternatives, Control, EDN_COMMENT, Hints, LoadError, ReadError, Reading, Rereading,
+    decode,
 };
-use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded};
+use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded, file};
+use tribunal_report::exit::Failure;
 use tribunal_report::progress::note;
-
-use super::allowance::Allowance;
-use super::input::{self, plain_name};
-use crate::cli::Failure;
+use tribunal_session::input::allowance::Allowance;
+use tribunal_session::input::{self, plain_name};
 
 /// The most bytes that are written at a time.
 const BUFFER_BYTES: usize = 256 << 10;

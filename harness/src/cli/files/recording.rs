@@ -17,24 +17,17 @@ use tribunal_engine::util::command::{of_trace, program, quoted};
 use tribunal_report::exit::Failure;
 use tribunal_report::folder::check_version;
 use tribunal_report::progress::note;
+use tribunal_session::files::{
+    KEPT, REGRESSION_FILE, TRACE_FILE, WORLD_FILE, read_json, subfolders,
+};
 
 /// The file that says how a stored history was checked.
 pub(crate) const CHECK_FILE: &str = "check.json";
-/// The file that says how a run in virtual time is repeated.
-pub(crate) const WORLD_FILE: &str = "world.json";
-pub(crate) const TRACE_FILE: &str = "trace.jsonl";
-
 /// The length of a failure's ID.
 const ID_DIGITS: usize = 6;
 
 /// The end of the name of a shrunk run's folder.
 const SHRUNK: &str = "-smaller";
-
-/// The file with a failure's entry for a regression file.
-pub(crate) const REGRESSION_FILE: &str = "regression.txt";
-
-/// The beginning of the name of the folder in which a kept failure has run.
-pub(crate) const KEPT: &str = "kept-";
 
 /// Returns the regression file that an argument names: the file itself, or a failure's folder without its run.
 pub(crate) fn regression_file(path: &Path) -> Option<PathBuf> {
@@ -246,22 +239,6 @@ fn not_recorded(folder: &Path) -> Failure {
             .to_owned()
     };
     Failure::usage(format!("{}: {why}", folder.display()))
-}
-
-/// Lists the subfolders of a folder, numbers in numerical order.
-pub(crate) fn subfolders(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut paths: Vec<_> = entries
-        .map(|entry| entry.path())
-        .filter(|path| path.is_dir())
-        .collect();
-    paths.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
-    paths
-}
-
-/// Reads a JSON file. One that is missing or damaged is `null`.
-pub(crate) fn read_json(path: &Path) -> Json {
-    serde_json::from_slice(&fs::read(path).unwrap_or_default()).unwrap_or_default()
 }
 
 #[cfg(test)]

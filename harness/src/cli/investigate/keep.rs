@@ -11,13 +11,13 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
+use tribunal_session::files::keepable::Keepable;
+use tribunal_session::files::{REGRESSION_FILE, subfolders};
+use tribunal_session::options::{MessageFormat, OUT_DIR};
 
-use crate::cli::files::keepable::Keepable;
-use crate::cli::files::recording::{REGRESSION_FILE, subfolders};
-use crate::cli::plan::answer::OUT_DIR;
+use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::run::explore::kept::is_exploration;
-use crate::cli::{MessageFormat, Resolved};
 
 const HELP: Help = Help {
     examples: &[

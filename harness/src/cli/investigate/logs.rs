@@ -8,14 +8,16 @@ use tribunal_audit::{timeline, world};
 use tribunal_engine::run::events::{GROUPS, TIMELINE_VERSION, Timeline};
 use tribunal_engine::util::moment::Moment;
 use tribunal_report::directory::refuse_newer;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::note;
 use tribunal_report::timeline::{place, rows, what};
 use tribunal_report::{escape, json, terminal};
+use tribunal_session::files::WORLD_FILE;
+use tribunal_session::interrupt;
+use tribunal_session::options::{MessageFormat, OUT_DIR};
 
-use crate::cli::files::recording::{self, WORLD_FILE};
-use crate::cli::plan::answer::OUT_DIR;
+use crate::cli::files::recording;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure, MessageFormat, interrupt, interrupted};
 
 const HELP: Help = Help {
     examples: &[

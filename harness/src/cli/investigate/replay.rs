@@ -12,20 +12,23 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::conclude::Decision;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::run::coverage::Topic;
+use tribunal_engine::util::parse::seed;
 use tribunal_engine::util::secrets;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report, sentences};
+use tribunal_session::files::WORLD_FILE;
+use tribunal_session::options::{ReportOptions, WORKLOAD};
 
 use self::inspect::InspectArgs;
 use self::nearby::Rerun;
 use self::trace::{Source, run_seed};
-use crate::cli::files::recording::{Recording, WORLD_FILE, before_shrinking, regression_file};
+use crate::cli::files::recording::{Recording, before_shrinking, regression_file};
 use crate::cli::files::traces::read_trace;
 use crate::cli::judge::check;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::plan::help::{Help, WORKLOAD, WithHelp};
+use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::plan::simulation::PlanArgs;
-use crate::cli::{CliCommand, Exit, Failure, Resolved, parse_words, seed};
+use crate::cli::{CliCommand, Resolved, parse_words};
 
 const HELP: Help = Help {
     examples: &[
@@ -125,7 +128,7 @@ pub(crate) struct Args {
     inspect: InspectArgs,
 
     #[command(flatten)]
-    report: ReportArgs,
+    report: ReportOptions,
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {

@@ -9,31 +9,32 @@ use tribunal_checkers::Limits;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::regression::file;
 use tribunal_engine::subject::shrinking::Budget;
-use tribunal_engine::util::command::{self};
 use tribunal_engine::util::deadline::Deadline;
-use tribunal_engine::util::log;
 use tribunal_engine::util::machine::memory_or_auto;
+use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity::{counted, grouped};
+use tribunal_engine::util::{command, log};
 use tribunal_histories::Trace;
 use tribunal_maelstrom as maelstrom;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::folder::write_trace;
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report};
+use tribunal_session::files::{REGRESSION_FILE, outputs};
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::options::values::{OnOff, job_count};
+use tribunal_session::options::{LIMITS, ReportOptions};
+use tribunal_session::publish::{Publisher, show};
 use tribunal_simulator::nearest::shorten;
 use tribunal_simulator::shrink::{Shrunk, shrink};
 
-use crate::cli::files::outputs;
-use crate::cli::files::recording::{REGRESSION_FILE, Recording, before_shrinking};
+use crate::cli::Resolved;
+use crate::cli::files::recording::{Recording, before_shrinking};
 use crate::cli::files::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
 use crate::cli::judge::check;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::plan::help::{Help, LIMITS, WithHelp};
-use crate::cli::plan::values::job_count;
-use crate::cli::plan::values::seconds;
-use crate::cli::report::publish::{Publisher, show};
+use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::run::explore::{Watcher, near};
 use crate::cli::run::job::Job;
-use crate::cli::{Exit, Failure, OnOff, Resolved, interrupt, interrupted, unless_interrupted};
 
 const HELP: Help = Help {
     examples: &[
@@ -94,7 +95,7 @@ pub(crate) struct Args {
     max_memory: usize,
 
     #[command(flatten)]
-    report: ReportArgs,
+    report: ReportOptions,
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {

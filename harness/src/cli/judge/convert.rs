@@ -5,14 +5,15 @@ use std::path::PathBuf;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::format::{CannotWrite, Column, Hints, Reading};
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse, Value};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
+use tribunal_session::input::allowance::Allowance;
+use tribunal_session::options::values::named;
 
 use super::check::options::{ORDERS, PROCESS_REUSES};
 use super::check::{out_of_order, require_one_verdict};
-use crate::cli::files::allowance::Allowance;
 use crate::cli::files::histories::{self, HistoryOutput, Torn, format_of_name};
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure, named};
 
 const HELP: Help = Help {
     examples: &[

@@ -5,14 +5,17 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_engine::plan::model::ModelTraits;
+use tribunal_engine::util::parse::seed;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::synthetic::{self, ANOMALIES, Anomaly, Invalid};
 use tribunal_histories::{Format, Kind, Synthesis, SyntheticModel};
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::{Progress, note};
+use tribunal_session::interrupt;
+use tribunal_session::options::values::named;
 
 use crate::cli::files::histories::HistoryOutput;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure, interrupt, interrupted, named, seed};
 
 const HELP: Help = Help {
     examples: &[

@@ -1,15 +1,11 @@
-//! The flags that determine a test's runs, from which reports print their commands.
+//! Collects the [`CommandLine`] of a test from its parsed arguments.
 //!
-//! Of `simulate --bugs RD1 --seeds 0..9 -v`, only `simulate --bugs RD1` remains. A report adds `--seed 4`. Values from
-//! variables and profiles become flags, so that the command works elsewhere. Built-in defaults are left out.
-
-use std::ffi::OsStr;
+//! Values from variables and profiles become flags, so that the command works elsewhere. Built-in defaults are left out.
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
-use serde::{Deserialize, Serialize};
-use tribunal_engine::util::command::{program, quoted};
 use tribunal_engine::util::spelling;
+use tribunal_session::invocation::{CommandLine, GUIDED, shell_line};
 
 /// The flags that select the runs or say how they are reported. They do not change a run.
 const SWEEP_FLAGS: &[&str] = &[
@@ -38,113 +34,39 @@ const SWEEP_FLAGS: &[&str] = &[
     "verbose",
 ];
 
-/// The flag that says that a seed names a guided run. It has no value until it takes the place of `--seed`.
-pub(crate) const GUIDED: &str = "guided-seed";
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct CommandLine {
-    /// The subcommand and its positional arguments.
-    head: Vec<String>,
-    /// The flags by their current names, in the user's order. A switch has no value.
-    flags: Vec<(String, Option<String>)>,
-    /// The command of an audited program, which follows two dashes.
-    tail: Vec<String>,
-}
-
-impl CommandLine {
-    /// Collects the settings of the subcommand with this `path`.
-    pub(super) fn of(
-        path: Vec<String>,
-        command: &Command,
-        matches: &ArgMatches,
-        in_profile: impl Fn(&Arg) -> bool,
-    ) -> Self {
-        let mut line = Self {
-            head: path,
-            ..Self::default()
-        };
-        for arg in chosen(command, matches, in_profile) {
-            let id = arg.get_id().as_str();
-            for values in matches.get_raw_occurrences(id).into_iter().flatten() {
-                let values = Vec::from_iter(values.map(|it| it.to_string_lossy().into_owned()));
-                match arg.get_long() {
-                    None if arg.is_last_set() => line.tail.extend(values),
-                    None => line.head.extend(values),
-                    Some(GUIDED) => line.push(GUIDED, None),
-                    Some(name) if SWEEP_FLAGS.contains(&name) => {}
-                    Some(name) if arg.get_action().takes_values() => {
-                        line.push(name, Some(values.join(",")))
-                    }
-                    Some(name) if matches.get_flag(id) => line.push(name, None),
-                    Some(_) => {}
+/// Collects the settings of the subcommand with this `path`.
+pub(super) fn collect(
+    path: Vec<String>,
+    command: &Command,
+    matches: &ArgMatches,
+    in_profile: impl Fn(&Arg) -> bool,
+) -> CommandLine {
+    let mut line = CommandLine::default();
+    line.head = path;
+    for arg in chosen(command, matches, in_profile) {
+        let id = arg.get_id().as_str();
+        for values in matches.get_raw_occurrences(id).into_iter().flatten() {
+            let values = Vec::from_iter(values.map(|it| it.to_string_lossy().into_owned()));
+            match arg.get_long() {
+                None if arg.is_last_set() => line.tail.extend(values),
+                None => line.head.extend(values),
+                Some(GUIDED) => line.push(GUIDED, None),
+                Some(name) if SWEEP_FLAGS.contains(&name) => {}
+                Some(name) if arg.get_action().takes_values() => {
+                    line.push(name, Some(values.join(",")))
                 }
+                Some(name) if matches.get_flag(id) => line.push(name, None),
+                Some(_) => {}
             }
         }
-
-        // The short form of `audit file etcd` is `audit etcd`.
-        if matches!(&line.head[..], [audit, kind, name] if audit == "audit" && kind == "file" && is_subject(name))
-        {
-            line.head.remove(1);
-        }
-        line
     }
 
-    pub(crate) fn push(&mut self, name: &str, value: Option<String>) {
-        self.flags.push((name.to_owned(), value));
+    // The short form of `audit file etcd` is `audit etcd`.
+    if matches!(&line.head[..], [audit, kind, name] if audit == "audit" && kind == "file" && is_subject(name))
+    {
+        line.head.remove(1);
     }
-
-    pub(crate) fn value(&self, name: &str) -> Option<&str> {
-        self.flags.iter().find(|flag| flag.0 == name)?.1.as_deref()
-    }
-
-    /// Removes a flag, and returns whether it was there.
-    pub(crate) fn remove(&mut self, name: &str) -> bool {
-        self.flags.extract_if(.., |flag| flag.0 == name).count() > 0
-    }
-
-    /// Returns the command with other values for some flags. An empty value stands for a switch.
-    pub(crate) fn with(&self, flags: &[(&str, String)]) -> String {
-        if let Some(test) = tribunal_audit::embedded::host() {
-            return test.command(flags);
-        }
-
-        let mut line = self.clone();
-        line.flags
-            .retain(|old| flags.iter().all(|new| old.0 != new.0));
-        for (name, value) in flags {
-            line.push(name, (!value.is_empty()).then(|| value.clone()));
-        }
-        if line.remove(GUIDED)
-            && let Some(seed) = line.flags.iter_mut().find(|it| it.0 == "seed")
-        {
-            GUIDED.clone_into(&mut seed.0);
-        }
-        shell_line(line.words())
-    }
-
-    /// Returns the arguments that an entry of a regression file stores.
-    pub(crate) fn words_for_entry(&self) -> Vec<String> {
-        let mut line = self.clone();
-        line.remove("regressions");
-        line.remove(GUIDED);
-        line.words()
-    }
-
-    fn words(self) -> Vec<String> {
-        let mut words = self.head;
-        for (name, value) in self.flags {
-            match value {
-                Some(value) if value.starts_with('-') => words.push(format!("--{name}={value}")),
-                Some(value) => words.extend([format!("--{name}"), value]),
-                None => words.push(format!("--{name}")),
-            }
-        }
-        if !self.tail.is_empty() {
-            words.push("--".to_owned());
-            words.extend(self.tail);
-        }
-        words
-    }
+    line
 }
 
 /// Returns the arguments that the user has typed, and then those from variables and the profile that can go with them.
@@ -189,13 +111,6 @@ pub(crate) fn is_subject(word: &str) -> bool {
 /// Returns the command line of this process.
 pub(crate) fn typed() -> String {
     shell_line(super::secrets::own_arguments())
-}
-
-fn shell_line(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> String {
-    let words = words
-        .into_iter()
-        .map(|word| quoted(&word.as_ref().to_string_lossy()));
-    Vec::from_iter([program().to_owned()].into_iter().chain(words)).join(" ")
 }
 
 #[cfg(test)]

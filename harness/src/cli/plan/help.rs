@@ -22,13 +22,6 @@ use std::fmt::Write;
 use clap::{Arg, Command};
 use tribunal_report::exit::EXIT_CODES;
 
-/// The heading of the flags that say what is tested.
-pub(crate) const WORKLOAD: &str = "What to run";
-/// The heading of the flags that limit time, memory and the number of runs.
-pub(crate) const LIMITS: &str = "Limits";
-/// The heading of the flags that say how the verdict is reported.
-pub(crate) const OUTPUT: &str = "Verdict and output";
-
 /// Follows notes that name a page of the manual.
 const PAGES: &str = " `tribunal manual --print PATH` prints a page.";
 

@@ -1,14 +1,12 @@
 //! Turns flags, variables and profiles into plans.
 
-pub(crate) mod answer;
 pub(crate) mod command_line;
 #[cfg(test)]
 pub(crate) mod flag_reference;
 pub(crate) mod help;
+pub(crate) mod outputs;
 pub(crate) mod pinned;
 pub(crate) mod profile;
 pub(crate) mod secrets;
-pub(crate) mod seeds;
 pub(crate) mod simulation;
 pub(crate) mod tips;
-pub(crate) mod values;

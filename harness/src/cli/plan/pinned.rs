@@ -13,9 +13,9 @@ use serde_json::json;
 use tribunal_engine::util::renamed;
 use tribunal_histories::SortedMap;
 use tribunal_report::directory::write_text;
+use tribunal_report::exit::Failure;
 
 use super::profile::{Profile, Resolved};
-use crate::cli::Failure;
 
 /// The flags that select a profile.
 pub(crate) const PROFILE_FLAGS: [&str; 2] = ["config", "profile"];

@@ -5,19 +5,22 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::ops::{Deref, DerefMut};
 use std::path::Path;
 
 use clap::error::ContextKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use toml::{Spanned, Value};
 use tribunal_engine::util::secrets;
 use tribunal_histories::{SortedMap, SortedSet};
+use tribunal_report::exit::Failure;
+use tribunal_session::Invocation;
+use tribunal_session::invocation::Origin;
 
-use super::command_line::CommandLine;
+use super::command_line;
 use super::secrets::conceal_value;
-use crate::cli::Failure;
 
 /// The name of the configuration file, unless the user names another.
 const FILE: &str = "tribunal.toml";
@@ -50,14 +53,6 @@ struct Setting {
     value: String,
     /// The file and line.
     place: String,
-}
-
-/// The value of a flag, and where it comes from.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Origin {
-    pub(crate) value: String,
-    /// `command line`, `environment`, `profile ci` or `default`.
-    pub(crate) origin: String,
 }
 
 /// Loads a profile. If none is named, it is `default`, which need not exist. The same is true of the file.
@@ -258,14 +253,22 @@ pub(crate) fn without_empty_variables(command: Command) -> Command {
 const DEFAULT: &str = "default";
 const COMMAND_LINE: &str = "command line";
 
-/// A command as the user has given it.
+/// A command as the user has given it. Only the command line may ask where the value of a flag comes from.
 #[derive(Clone, Debug)]
-pub(crate) struct Resolved {
-    /// The values of all flags, by their long names.
-    pub(crate) flags: SortedMap<String, Origin>,
-    /// The command line, beginning with the program.
-    pub(crate) arguments: Vec<String>,
-    pub(crate) command: CommandLine,
+pub(crate) struct Resolved(pub(crate) Invocation);
+
+impl Deref for Resolved {
+    type Target = Invocation;
+
+    fn deref(&self) -> &Invocation {
+        &self.0
+    }
+}
+
+impl DerefMut for Resolved {
+    fn deref_mut(&mut self) -> &mut Invocation {
+        &mut self.0
+    }
 }
 
 impl Resolved {
@@ -308,13 +311,13 @@ impl Resolved {
             // `simulate zab` overrides the default of `--protocol`, which comes after it.
             flags.entry(name).or_insert(Origin { value, origin });
         }
-        Self {
+        Self(Invocation {
             flags,
             arguments,
-            command: CommandLine::of(path, command, matches, |arg| {
+            command: command_line::collect(path, command, matches, |arg| {
                 profile.setting_for(arg).is_some()
             }),
-        }
+        })
     }
 
     /// Returns the values that the environment and this command's profile give to the flags of another command.

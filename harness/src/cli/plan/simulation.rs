@@ -4,21 +4,22 @@ use std::time::Duration;
 
 use tribunal_audit::load::{CLIENTS_MAX, key_count};
 use tribunal_engine::plan::nemesis::Selection;
-use tribunal_engine::plan::workload::{self, TransactionShape};
+use tribunal_engine::plan::workload::{self, ANY, TransactionShape};
+use tribunal_engine::util::parse::{seconds, seed};
 use tribunal_engine::util::quantity::counted;
 use tribunal_engine::util::spelling;
 use tribunal_histories::SortedSet;
 use tribunal_live as live;
 use tribunal_protocols::registry::{PROTOCOLS, Protocol, protocols};
 use tribunal_protocols::{Bugs, transaction};
+use tribunal_report::exit::Failure;
 use tribunal_report::progress::note;
+use tribunal_session::options::WORKLOAD;
+use tribunal_session::options::values::{OnOff, RATE_MAX};
 use tribunal_simulator::plan::{Driver, Plan, Schedule};
 use tribunal_simulator::runner::runner;
 
-use super::help::WORKLOAD;
-use super::values::RATE_MAX;
-use super::values::seconds;
-use crate::cli::{Failure, OnOff, Resolved, seed};
+use crate::cli::Resolved;
 
 /// The runtime that drives a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -251,9 +252,6 @@ impl PlanArgs {
         }
     }
 }
-
-/// The workload that stands for all.
-pub(crate) const ANY: &str = "any";
 
 /// The cluster sizes that seeds choose from. A single node has no peers whose messages hide a missed action, and even
 /// sizes catch quorums of exactly half.

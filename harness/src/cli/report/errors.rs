@@ -5,10 +5,12 @@ use std::io::{self, Write};
 
 use serde_json::json;
 use tribunal_engine::util::secrets;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
+use tribunal_session::options::MessageFormat;
 
 use super::panics;
-use crate::cli::{Exit, Failure, MessageFormat, Resolved};
+use crate::cli::Resolved;
 
 const FLAG: &str = "message-format";
 

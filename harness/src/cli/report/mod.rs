@@ -1,6 +1,5 @@
-//! Prints, publishes and serves results and errors.
+//! Prints errors, and serves results.
 
 pub(crate) mod errors;
 pub(crate) mod panics;
-pub(crate) mod publish;
 pub(crate) mod serve;

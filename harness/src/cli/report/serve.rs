@@ -16,15 +16,15 @@ use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::folder::{check_version, is_in_use};
 use tribunal_report::pages::page as pages;
 use tribunal_report::terminal::print;
+use tribunal_session::options::OUT_DIR;
 
 use self::unfinished::Unfinished;
 use crate::cli::files::clean::runs;
-use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure};
 
 const HELP: Help = Help {
     examples: &[
@@ -154,7 +154,7 @@ fn decoded(path: &str) -> String {
 }
 
 fn read(run: &Path, name: &str) -> Json {
-    crate::cli::files::recording::read_json(&run.join(name))
+    tribunal_session::files::read_json(&run.join(name))
 }
 
 fn name_of(run: &Path) -> String {

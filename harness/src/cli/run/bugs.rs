@@ -8,19 +8,19 @@ use tribunal_exploration::Reductions;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
 use tribunal_report::Report;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explain::labelled;
 use tribunal_report::progress::Progress;
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::options::values::{OnOff, job_count};
+use tribunal_session::options::{MessageFormat, ReportOptions};
+use tribunal_session::parallel::{in_parallel, jobs};
+use tribunal_session::publish::{Publisher, test_case};
 
 use super::mutation::{Attempt, WAYS, by_exploration, hunt};
 use crate::cli::files::traces::property_label;
-use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::values::job_count;
-use crate::cli::report::publish::{Publisher, test_case};
-use crate::cli::{
-    Exit, Failure, MessageFormat, OnOff, Resolved, in_parallel, interrupt, interrupted, jobs,
-    shown_name, unless_interrupted,
-};
+use crate::cli::{Resolved, shown_name};
 
 const HELP: Help = Help {
     examples: &[
@@ -67,7 +67,7 @@ pub(crate) struct Args {
     jobs: Option<u16>,
 
     #[command(flatten)]
-    report: ReportArgs,
+    report: ReportOptions,
 }
 
 struct HuntedBug {

@@ -13,15 +13,15 @@ use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::SortedMap;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_session::files::keepable::folder_of;
+use tribunal_session::invocation::Origin;
+use tribunal_session::options::{ReportOptions, SeedOptions, VerdictOptions};
+use tribunal_session::{Invocation, interrupt};
 
 use super::audit::AuditPlan;
 use super::{explore, simulate};
-use crate::cli::files::keepable::folder_of;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::plan::profile::Origin;
-use crate::cli::{
-    AnswerArgs, CliCommand, Exit, Failure, Resolved, SeedArgs, interrupt, parse_words,
-};
+use crate::cli::{CliCommand, Resolved, parse_words};
 
 /// The internal command that runs a [`Job`].
 pub(crate) const RUN_JOB: &str = "run-job";
@@ -51,9 +51,9 @@ enum Source {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Job {
     source: Source,
-    pub(crate) seeds: SeedArgs,
+    pub(crate) seeds: SeedOptions,
     /// The flags for the report. Unless they name a regression file, the test keeps its own.
-    pub(crate) answer: AnswerArgs,
+    pub(crate) answer: VerdictOptions,
     /// Overrides for the parameters of the subject.
     pub(crate) parameters: Vec<(String, String)>,
     /// The index of the only workload to run.
@@ -69,10 +69,10 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    fn new(source: Source, answer: AnswerArgs, parent: &Resolved) -> Self {
+    fn new(source: Source, answer: VerdictOptions, parent: &Resolved) -> Self {
         Self {
             source,
-            seeds: SeedArgs::default(),
+            seeds: SeedOptions::default(),
             answer,
             parameters: Vec::new(),
             workload: None,
@@ -134,8 +134,8 @@ impl Job {
     }
 
     /// Reports as the parent would.
-    pub(crate) fn report_to(&mut self, report: &ReportArgs) -> Result<()> {
-        self.answer.report = ReportArgs {
+    pub(crate) fn report_to(&mut self, report: &ReportOptions) -> Result<()> {
+        self.answer.report = ReportOptions {
             out: absolute(&report.out)?,
             junit: report.junit.as_ref().map(absolute).transpose()?,
             ..report.clone()
@@ -169,12 +169,17 @@ impl Job {
     pub(crate) fn run(self) -> Result<Exit> {
         let words = match &self.source {
             Source::Plan(json) => {
-                let (plan, command) = AuditPlan::from_json(json)?;
-                let resolved = Resolved {
+                let (plan, mut command) = AuditPlan::from_json(json)?;
+                command.test = tribunal_audit::embedded::host().map(|it| {
+                    tribunal_session::invocation::RustTest {
+                        name: it.test.clone(),
+                    }
+                });
+                let resolved = Resolved(Invocation {
                     flags: self.flags.clone(),
                     arguments: self.arguments.clone(),
                     command,
-                };
+                });
                 return self.run_audit(plan, resolved);
             }
             Source::Command(words) => words,
@@ -223,7 +228,11 @@ impl Job {
         plan.run(&resolved)
     }
 
-    fn apply(mut self, (seeds, answer): (&mut SeedArgs, &mut AnswerArgs), resolved: &mut Resolved) {
+    fn apply(
+        mut self,
+        (seeds, answer): (&mut SeedOptions, &mut VerdictOptions),
+        resolved: &mut Resolved,
+    ) {
         for (name, value) in &self.parameters {
             resolved
                 .command

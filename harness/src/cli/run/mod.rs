@@ -6,7 +6,6 @@ pub(crate) mod campaign;
 pub(crate) mod explore;
 pub(crate) mod job;
 pub mod mutation;
-pub(crate) mod session;
 pub(crate) mod simulate;
 pub(crate) mod spread;
 pub(crate) mod world;

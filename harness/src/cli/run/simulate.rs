@@ -7,16 +7,19 @@ use std::time::Duration;
 
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
+use tribunal_engine::util::parse::seconds;
 use tribunal_live::plan::LivePlan;
+use tribunal_report::exit::Exit;
 use tribunal_report::progress::note;
+use tribunal_session::options::values::job_count;
+use tribunal_session::options::{SeedOptions, VerdictOptions};
+use tribunal_session::parallel::jobs;
+use tribunal_session::sweep::{RUNS, Session};
 
 use self::export::Exporting;
-use super::session::RUNS;
+use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::plan::simulation::{PlanArgs, described};
-use crate::cli::plan::values::job_count;
-use crate::cli::plan::values::seconds;
-use crate::cli::{AnswerArgs, Exit, Resolved, SeedArgs, SweepCommand, jobs};
 
 const HELP: Help = Help {
     examples: &[
@@ -54,7 +57,7 @@ pub(crate) struct Args {
     pub(crate) plan: PlanArgs,
 
     #[command(flatten)]
-    pub(super) seeds: SeedArgs,
+    pub(super) seeds: SeedOptions,
 
     /// Stop a run that is stuck for this long. Its verdict is unknown
     #[arg(long, value_name = "TIME", default_value = "60s")]
@@ -75,7 +78,7 @@ pub(crate) struct Args {
     export_events: Option<PathBuf>,
 
     #[command(flatten)]
-    pub(super) answer: AnswerArgs,
+    pub(super) answer: VerdictOptions,
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
@@ -111,13 +114,13 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let what = described(&plans, args.plan.runtime, resolved);
     if let Some(folder) = &args.export_events {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
-        let session = SweepCommand::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
+        let session = Session::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
         let exit = session.run(&erased(&subjects), &what, &seeds, &options)?;
         subjects.into_iter().try_for_each(Exporting::finish)?;
         return Ok(exit);
     }
 
-    let session = SweepCommand::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
+    let session = Session::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
     if !is_live {
         return session.run(&erased(&plans), &what, &seeds, &options);
     }

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use tribunal_audit::server::{self, NetworkKind};
 use tribunal_audit::world::{Branch, Outcome, probe_here, recorded_world};
+use tribunal_engine::util::parse::seconds;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
-
-use crate::cli::plan::values::seconds;
-use crate::cli::{Exit, Failure};
 
 /// Run one world in virtual time (internal)
 #[derive(Debug, clap::Args)]

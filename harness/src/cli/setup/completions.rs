@@ -2,9 +2,9 @@
 
 use clap::Command;
 use clap_complete::Shell;
+use tribunal_report::exit::Exit;
 use tribunal_report::terminal;
 
-use crate::cli::Exit;
 use crate::cli::plan::help::{Help, WithHelp};
 
 const HELP: Help = Help {

@@ -19,17 +19,18 @@ use tribunal_engine::util::machine::Cgroup;
 use tribunal_engine::util::quantity::{counted, size};
 use tribunal_histories::{BuildOptions, Format, format};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
 use tribunal_report::terminal::print_styled;
+use tribunal_session::options::OUT_DIR;
 use tribunal_simulator::plan::{Driver, Plan};
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
 use tribunal_virtual_time::machine::{Forbidden, Lack};
 use tribunal_virtual_time::machine_lacks;
 
-use crate::cli::plan::answer::OUT_DIR;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure, protocol_named};
+use crate::cli::protocol_named;
 
 const HELP: Help = Help {
     examples: &[("tribunal doctor", "takes a few seconds")],

@@ -8,10 +8,13 @@ use anstyle::Style;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use serde_json::json;
 use tribunal_engine::plan::workload::{self, REGISTRY, System};
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_report::paragraph::wrapped;
+use tribunal_session::options::MessageFormat;
 
 use super::catalogue::{Entry, SECTIONS, Section, workload_entry};
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure, MessageFormat, protocol_named, wrapped};
+use crate::cli::protocol_named;
 
 const HELP: Help = Help {
     examples: &[

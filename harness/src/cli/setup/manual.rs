@@ -6,13 +6,13 @@ use std::sync::OnceLock;
 use clap::Command;
 use include_dir::{Dir, DirEntry};
 use tribunal_engine::util::spelling;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
+use tribunal_session::files::outputs;
+use tribunal_session::files::scratch::scratch_folder;
 
-use crate::cli::files::outputs;
-use crate::cli::files::scratch::scratch_folder;
 use crate::cli::plan::help::{Help, WithHelp, for_man_pages};
-use crate::cli::{Exit, Failure};
 
 const HELP: Help = Help {
     examples: &[

@@ -3,8 +3,9 @@
 
 use std::fmt::Write;
 
+use tribunal_report::exit::EXIT_CODES;
+
 use super::catalogue::{Entry, Fact, SECTIONS, Section, properties};
-use crate::cli::EXIT_CODES;
 
 /// Returns the page with everything that users can choose from.
 pub fn markdown() -> String {

@@ -17,10 +17,10 @@ use std::time::{Duration, UNIX_EPOCH};
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 use tar::{Archive, Entry, EntryType};
 use tribunal_engine::util::quantity::{grouped, size};
+use tribunal_session::input::compression::{Stream, decompressed};
 use tribunal_virtual_time::containers::resolve;
 
 use super::BYTES_MAX;
-use crate::compression::{Stream, decompressed};
 use crate::output::shown;
 
 const WHITEOUT: &[u8] = b".wh.";

@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tribunal_engine::util::quantity::{counted, size};
 use tribunal_report::progress::note;
+use tribunal_session::input::compression::{Stream, is_compressed};
 
 use super::layer::{self, Budget, hex, inside};
 use super::{CONFIG, ROOT, cannot};
-use crate::compression::{Stream, is_compressed};
 use crate::config::architecture::ARCHITECTURE;
 use crate::config::image::texts;
 use crate::output::shown;

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use tribunal_checkers::CheckerEntry;
 use tribunal_checkers::properties::property;
-use tribunal_engine::judge::CLUSTER_PROPERTIES;
 use tribunal_engine::judge::obligation::{Need, Obligation};
+use tribunal_engine::judge::{AVAILABILITY, CLUSTER_PROPERTIES};
 use tribunal_engine::plan::nemesis::{Capability, Family, Selection, ServerFault};
 use tribunal_engine::plan::workload::large_values::SIZES;
 use tribunal_histories::{NodeId, NodeSet};
@@ -16,7 +16,6 @@ use super::Plan;
 use crate::config::group::Group;
 use crate::config::tables::LogFormat;
 use crate::embedded;
-use crate::ending::AVAILABILITY;
 
 impl Plan {
     /// Lists the obligations, apart from those that follow from the built-in workload and the faults selected by name.

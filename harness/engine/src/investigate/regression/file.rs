@@ -35,6 +35,7 @@ use super::{Injected, Needs, Regression};
 use crate::plan::nemesis::{DiskLoss, Fault, NodeNames};
 use crate::plan::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
+use crate::util::parse::seed;
 use crate::util::renamed;
 
 pub const NAME: &str = "tribunal-regressions.txt";
@@ -91,15 +92,6 @@ pub(super) fn parse(text: &str) -> Result<Vec<(Regression, Range<usize>)>> {
         );
     }
     Ok(entries)
-}
-
-/// Parses a seed, which is decimal, or hexadecimal after `0x`.
-pub fn seed(text: &str) -> Result<u64, String> {
-    let parsed = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
-    parsed.map_err(|_| "expected a 64-bit number such as 7 or 0x5f3a".to_owned())
 }
 
 fn first_word(text: &str) -> (&str, &str) {

@@ -80,6 +80,9 @@ const BUILT_IN: &[(Entry, Declarations)] = &[
     (transfers::BANK, transfers::OPERATIONS),
 ];
 
+/// The name that stands for all workloads of a simulated protocol.
+pub const ANY: &str = "any";
+
 /// All workloads.
 pub const REGISTRY: &[Entry] = &{
     let mut entries = [USUAL; BUILT_IN.len()];

@@ -7,12 +7,14 @@ use std::path::Path;
 use anyhow::Result;
 use tribunal_audit::world::recorded_audit;
 use tribunal_engine::investigate::Effort;
+use tribunal_report::exit::Failure;
+use tribunal_session::files::keepable::{Keepable, REPLAYED};
+use tribunal_session::files::scratch::scratch_folder;
+use tribunal_session::files::{REGRESSION_FILE, WORLD_FILE, subfolders};
+use tribunal_session::options::VerdictOptions;
 
-use crate::cli::files::keepable::{Keepable, REPLAYED};
-use crate::cli::files::recording::{REGRESSION_FILE, WORLD_FILE, subfolders};
-use crate::cli::files::scratch::scratch_folder;
+use crate::cli::Resolved;
 use crate::cli::run::job::Job;
-use crate::cli::{AnswerArgs, Failure, Resolved};
 
 /// Writes the entry to a folder, if that is a replay's failure and has none yet.
 pub(super) fn add_entry(folder: &Path, resolved: &Resolved) -> Result<()> {
@@ -26,9 +28,9 @@ pub(super) fn add_entry(folder: &Path, resolved: &Resolved) -> Result<()> {
     let (mut job, mut process) = Job::of_world(recorded, resolved)?;
     let out = scratch_folder()?;
     job.workload = Some(workload);
-    job.answer = AnswerArgs {
+    job.answer = VerdictOptions {
         shrink: Effort::Off,
-        ..AnswerArgs::default()
+        ..VerdictOptions::default()
     };
     out.path().clone_into(&mut job.answer.report.out);
 

@@ -7,13 +7,15 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value as Json;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::regression::{Regression, Standing, State, file};
+use tribunal_report::exit::Exit;
+use tribunal_session::files::keepable::REFINED_FILE;
+use tribunal_session::files::scratch::scratch_folder;
+use tribunal_session::files::{read_json, subfolders};
+use tribunal_session::options::{MessageFormat, VerdictOptions};
 
-use crate::cli::files::keepable::REFINED_FILE;
-use crate::cli::files::recording::{read_json, subfolders};
-use crate::cli::files::scratch::scratch_folder;
+use crate::cli::Resolved;
 use crate::cli::run::explore::kept::is_exploration;
 use crate::cli::run::job::Job;
-use crate::cli::{AnswerArgs, Exit, MessageFormat, Resolved};
 
 /// The number of runs near an entry. The first is its exact run, which usually fails.
 const RUNS: u16 = 4;
@@ -41,11 +43,11 @@ pub(super) fn run(
     tribunal_histories::file::write(&path, text)?;
 
     let (mut job, mut process) = Job::of_entry(entry, destination, resolved)?;
-    job.answer = AnswerArgs {
+    job.answer = VerdictOptions {
         shrink: if finds_needs { Effort::On } else { Effort::Off },
         // Only a run that fails in another way would be shrunk.
         shrink_runs: Some(1),
-        ..AnswerArgs::default()
+        ..VerdictOptions::default()
     };
     job.answer.report.out.clone_from(&out);
     job.answer.report.message_format = MessageFormat::Json;

@@ -6,9 +6,9 @@ use tribunal_audit::world::{self, Inspected, Progress, Request, Target};
 use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::moment::Moment;
 use tribunal_engine::util::quantity::counted;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::note;
-
-use crate::cli::{Exit, Failure, interrupt, interrupted};
+use tribunal_session::interrupt;
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]

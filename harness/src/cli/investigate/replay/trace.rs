@@ -13,17 +13,18 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Trace;
 use tribunal_live::cross_replay::{CrossError, ReplayBackend, cross_replay};
 use tribunal_report::directory::{kept, new_directory};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explanation::is_doubtful;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
+use tribunal_session::files::TRACE_FILE;
+use tribunal_session::publish::Publisher;
 
 use super::{Args, Comparison, of_verdict};
-use crate::cli::files::recording::TRACE_FILE;
+use crate::cli::Resolved;
 use crate::cli::files::traces::{Replay, is_audit, protocol_of, scenario_lesson};
 use crate::cli::plan::command_line;
 use crate::cli::plan::simulation::{PlanArgs, Runtime};
-use crate::cli::report::publish::Publisher;
-use crate::cli::{Exit, Failure, Resolved};
 
 /// The origin of a trace.
 pub(super) enum Source {

@@ -13,16 +13,19 @@ use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::{kept, link_latest};
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report};
+use tribunal_session::files::keepable::{Keepable, REPLAYED};
+use tribunal_session::files::{REGRESSION_FILE, WORLD_FILE, subfolders};
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::publish::Publisher;
 
 use super::nearby::Rerun;
 use super::{Args, Comparison, of_verdict};
-use crate::cli::files::keepable::{Keepable, REPLAYED};
-use crate::cli::files::recording::{REGRESSION_FILE, WORLD_FILE, before_shrinking, subfolders};
-use crate::cli::report::publish::Publisher;
-use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted, unless_interrupted};
+use crate::cli::Resolved;
+use crate::cli::files::recording::before_shrinking;
 
 /// The most changed files that a note names.
 const CHANGES_SHOWN: usize = 5;

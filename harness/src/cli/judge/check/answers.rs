@@ -6,9 +6,9 @@
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Coverage, NilRead, check_history};
 use tribunal_histories::format::{DiscardedAnswer, Hints, Mapping};
 use tribunal_histories::{Format, History, Loaded};
+use tribunal_report::exit::Failure;
 
 use super::options::Args;
-use crate::cli::Failure;
 
 /// The most messages whose meanings are tried one by one.
 const SINGLY_MAX: usize = 8;

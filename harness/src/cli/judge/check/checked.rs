@@ -14,15 +14,15 @@ use tribunal_checkers::{
 use tribunal_engine::util::machine::resident_bytes;
 use tribunal_histories::format::{Mapping, Reading, Rivals};
 use tribunal_histories::{BuildOptions, Format, Kind, Loaded, PartitionBy, Value};
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::now;
+use tribunal_session::input::allowance::Allowance;
 
 use super::meanings::{self, ChosenMeaning};
 use super::options::{Args, Initial};
 use super::texts::TextForNumber;
 use super::{answers, readings};
-use crate::cli::files::allowance::Allowance;
 use crate::cli::files::histories;
-use crate::cli::{Failure, interrupted};
 
 /// A history with the request and the verdict.
 pub(super) struct Checked {

@@ -13,14 +13,16 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use tribunal_audit::compression::decompressed;
 use tribunal_checkers::{Answer, Follow, FollowError, Verdict, Violation};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::format::{Growing, Mapping, ReadError, Reading, open_growing};
 use tribunal_histories::{
     BuildOptions, EventRecord, Format, FunctionNames, HistoryBuilder, LoadError, Loaded, Order,
 };
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::{Progress, now};
+use tribunal_session::input::compression::decompressed;
+use tribunal_session::interrupt::interruptibly;
 
 use super::checked::{Checked, judge_loaded, request};
 use super::guarded::GuardedFollower;
@@ -28,8 +30,6 @@ use super::objects::Objects;
 use super::options::Args;
 use super::outcome::Outcome;
 use crate::cli::files::histories::Torn;
-use crate::cli::interrupt::interruptibly;
-use crate::cli::{Failure, interrupted};
 
 /// How many batches of events the reader can be ahead.
 const AHEAD: usize = 64;

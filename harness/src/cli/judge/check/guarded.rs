@@ -5,9 +5,9 @@ use tribunal_checkers::{
 };
 use tribunal_histories::format::{GrowingAnswers, Hints};
 use tribunal_histories::{EventRecord, Format, Kind, ProcessReuse};
+use tribunal_report::exit::Failure;
 
 use super::answers::{discards_nil_reads, hints, strict};
-use crate::cli::Failure;
 
 /// A follower whose pass needs evidence.
 pub(super) struct GuardedFollower {

@@ -7,6 +7,7 @@ use serde_json::json;
 use tribunal_checkers::{Judgement, Verdict};
 use tribunal_engine::judge::culprits::culprits;
 use tribunal_histories::{Statistics, Value};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::sentences::outcome_name;
 
 use super::checked::{CheckStopped, Checked};
@@ -14,7 +15,6 @@ use super::meanings::ChosenMeaning;
 use super::options::{Args, EQUAL_TIMES, FAILED_CAS, NIL_READS, PROCESS_REUSES, name_of};
 use super::outcome::Outcome;
 use super::texts::TextForNumber;
-use crate::cli::{Exit, Failure};
 
 /// The version of these lines. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;

@@ -30,23 +30,27 @@ use tribunal_histories::file::{self, Draft};
 use tribunal_histories::protocol_events::Protocol;
 use tribunal_histories::{EqualTimes, History, Process};
 use tribunal_report::directory::kept;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::pages::picture::cycle::Cycles;
 use tribunal_report::pages::picture::{self, JudgedHistory};
+use tribunal_report::pages::{self};
 use tribunal_report::progress::{note, now};
 use tribunal_report::terminal::print;
-use tribunal_report::{Fact, Report, escape, junit, pages};
+use tribunal_report::{Fact, Report, escape, junit};
+use tribunal_session::files::outputs;
+use tribunal_session::interrupt;
+use tribunal_session::options::{MessageFormat, ReportOptions};
+use tribunal_session::publish::{Publisher, show, test_case};
 
-use crate::cli::files::outputs;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::report::publish::{Publisher, show, test_case};
-use crate::cli::{Exit, Failure, MessageFormat, Resolved, interrupt, interrupted};
+use crate::cli::Resolved;
 use checked::{Checked, is_about_levels};
-pub(crate) use meanings::out_of_order;
-pub(crate) use options::Args;
 use options::Initial;
 use outcome::Outcome;
-pub(crate) use readings::require_one_verdict;
 use stored::StoredCheck;
+
+pub(crate) use meanings::out_of_order;
+pub(crate) use options::Args;
+pub(crate) use readings::require_one_verdict;
 
 /// The most events of a history that is drawn in the run folder. `--html` draws any.
 const DRAWN_EVENTS_MAX: usize = 4_000;
@@ -74,7 +78,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
 /// Repeats the check that is stored in a folder.
 pub(crate) fn repeat(
     folder: &Path,
-    report: &ReportArgs,
+    report: &ReportOptions,
     resolved: &Resolved,
 ) -> anyhow::Result<Exit> {
     let mut args = StoredCheck::read(folder)?;

@@ -5,8 +5,7 @@
 use std::mem;
 
 use tribunal_histories::{EventRecord, Kind, NoObject, PartitionBy, Partitioner, Process, Tuples};
-
-use crate::cli::Failure;
+use tribunal_report::exit::Failure;
 
 /// The most events that wait.
 const WAITING_MAX: usize = 10_000;

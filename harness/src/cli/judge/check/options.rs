@@ -9,16 +9,17 @@ use tribunal_audit::stored_logs::NodeFrom;
 use tribunal_checkers::transactions::level::{Precedence, RequiredLevels};
 use tribunal_checkers::{FailedCas, NilRead};
 use tribunal_engine::util::machine::memory_or_auto;
+use tribunal_engine::util::parse::seconds;
 use tribunal_histories::format::Column;
 use tribunal_histories::{
     EqualTimes, Format, FunctionNames, Order, PartitionBy, ProcessReuse, Value,
 };
+use tribunal_session::input::allowance::Allowance;
+use tribunal_session::options::values::named;
+use tribunal_session::options::{LIMITS, ReportOptions};
 
-use crate::cli::files::allowance::Allowance;
 use crate::cli::files::histories::Torn;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::plan::help::{Help, LIMITS, WithHelp};
-use crate::cli::plan::values::{named, seconds};
+use crate::cli::plan::help::{Help, WithHelp};
 
 const HELP: Help = Help {
     examples: &[
@@ -195,7 +196,7 @@ pub(crate) struct Args {
     pub(super) max_memory: usize,
 
     #[command(flatten)]
-    pub(super) report: ReportArgs,
+    pub(super) report: ReportOptions,
 
     /// Write each verdict and its evidence to this file as a line of JSON; - for standard output
     #[arg(long, value_name = "FILE")]

@@ -1,10 +1,10 @@
 //! The result for a file. Its history was either judged as a whole, or followed while it grew.
 
 use tribunal_checkers::{Answer, Verdict};
+use tribunal_report::exit::Exit;
 
 use super::checked::{CheckStopped, Checked};
 use super::follow::Followed;
-use crate::cli::Exit;
 
 /// What is known about a history.
 pub(super) enum Outcome {

@@ -4,11 +4,11 @@ use tribunal_checkers::{Answer, CheckRequest, Verdict, check_history, registry};
 use tribunal_engine::util::command::quoted;
 use tribunal_histories::format::{Alternatives, Hints, Mapping, Reading, Rivals};
 use tribunal_histories::{Format, Operation, Outcome, PartitionBy, Value};
+use tribunal_report::exit::Failure;
 
 use super::answers::disagreement;
 use super::checked::Checked;
 use super::options::{Args, Initial};
-use crate::cli::Failure;
 
 pub(super) fn hints(args: &Args) -> Hints {
     Hints {

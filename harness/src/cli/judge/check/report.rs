@@ -7,6 +7,7 @@ use tribunal_engine::conclude::Findings;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::util::quantity::{counted, grouped, size};
 use tribunal_histories::{History, Kind, Process, Value};
+use tribunal_report::exit::Exit;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::pages::picture::outcomes;
 use tribunal_report::{Fact, Report, sentences};
@@ -16,7 +17,6 @@ use super::follow::Followed;
 use super::options::Args;
 use super::outcome::Outcome;
 use super::timeline;
-use crate::cli::Exit;
 
 /// The most items of a list that are named.
 const LISTED_MAX: usize = 10;

@@ -15,12 +15,14 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::util::command::{program, quoted};
 use tribunal_engine::util::renamed;
 use tribunal_report::directory::write_json;
+use tribunal_report::exit::Failure;
+use tribunal_session::files::read_json;
+use tribunal_session::input::plain_name;
 
 use super::options::Args;
+use crate::cli::Resolved;
 use crate::cli::files::histories::text_beside;
-use crate::cli::files::input::plain_name;
-use crate::cli::files::recording::{CHECK_FILE, read_json};
-use crate::cli::{Failure, Resolved};
+use crate::cli::files::recording::CHECK_FILE;
 
 /// The largest file that is copied. A larger one is referred to by its path.
 const COPY_BYTES_MAX: u64 = 1 << 20;

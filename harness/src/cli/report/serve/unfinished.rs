@@ -10,10 +10,10 @@ use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_report::explain::violation_label;
 use tribunal_report::folder::is_in_use;
 use tribunal_report::pages::page as pages;
+use tribunal_session::files::status::STATUS_FILE;
+use tribunal_session::sweep::RUNS;
 
 use super::{command_of, name_of, read};
-use crate::cli::files::status::STATUS_FILE;
-use crate::cli::run::session::RUNS;
 
 /// The number of finished runs that are listed.
 const ROWS_MAX: usize = 20;

@@ -16,21 +16,23 @@ use tribunal_audit::world::{
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
+use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity::counted;
 use tribunal_maelstrom::codec::WorkloadCodec;
 use tribunal_maelstrom::{
     Config, Distribution, EXAM_TIME, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology,
     WorldSetup,
 };
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::note;
+use tribunal_session::options::values::{job_count, rate};
+use tribunal_session::options::{LIMITS, SeedOptions, VerdictOptions, WORKLOAD};
+use tribunal_session::parallel::audit_jobs;
+use tribunal_session::sweep::{Regressions, Session};
 
 use super::{MAELSTROM_FLAGS, NODES, Nodes, microseconds, milliseconds, nodes};
-use crate::cli::parallel::audit_jobs;
-use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
-use crate::cli::plan::values::{job_count, rate, seconds};
-use crate::cli::{
-    AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, interrupted,
-};
+use crate::cli::Resolved;
+use crate::cli::plan::help::{Help, WithHelp};
 
 const HELP: Help = Help {
     examples: &[
@@ -158,7 +160,7 @@ pub(crate) struct Args {
     log_net_recv: bool,
 
     #[command(flatten, next_help_heading = LIMITS)]
-    pub(crate) seeds: SeedArgs,
+    pub(crate) seeds: SeedOptions,
 
     /// Number of runs; same as `--seeds 0..N`
     #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds"], value_parser = clap::value_parser!(u64).range(1..))]
@@ -189,7 +191,7 @@ pub(crate) struct Args {
     pub(crate) check_determinism: u64,
 
     #[command(flatten)]
-    pub(crate) answer: AnswerArgs,
+    pub(crate) answer: VerdictOptions,
 }
 
 /// Unless the user says how many runs to make, as many are made as fit into this time.
@@ -221,7 +223,8 @@ impl Args {
         let name = format!("maelstrom-{}", self.workload.join("-"));
         let mut regressions = Regressions::read(&self.answer, Path::new(""), &self.program_name())?;
         regressions.node_names = self.members().names();
-        let mut session = SweepCommand::begin_in(None, &self.answer, name, regressions, resolved)?;
+        let mut session = Session::begin_in(None, &self.answer, name, regressions, resolved)?;
+        session.programs = Some(tribunal_audit::world::PROGRAMS);
         let directory = session.directory().join(NODES);
         let mut plans = self.plans(&clock, &directory)?;
         let advise = |text: &str| {
@@ -275,7 +278,7 @@ impl Args {
     fn without_steps(
         &self,
         serialized: &Json,
-        session: &mut SweepCommand<'_>,
+        session: &mut Session<'_>,
         directory: &Path,
     ) -> Result<(Clock, Option<Worlds>), Failure> {
         let clock = Clock::virtual_if_possible();

@@ -8,12 +8,13 @@ mod stored;
 use std::ffi::OsString;
 use std::time::Duration;
 
+use tribunal_engine::util::parse::seconds;
 use tribunal_maelstrom::Members;
 
-pub(crate) use self::plan::AuditPlan;
 use crate::cli::plan::command_line::is_subject;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::values::seconds;
+
+pub(crate) use self::plan::AuditPlan;
 
 const HELP: Help = Help {
     examples: &[

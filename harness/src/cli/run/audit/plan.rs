@@ -12,11 +12,14 @@ use tribunal_audit::load::Clients;
 use tribunal_audit::world::InnerRun;
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::util::renamed;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_session::invocation::CommandLine;
+use tribunal_session::options::{SeedOptions, VerdictOptions};
+use tribunal_session::sweep::Regressions;
 
 use super::stored::StoredPlan;
 use super::{file, maelstrom};
-use crate::cli::plan::command_line::CommandLine;
-use crate::cli::{AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, parse_audit};
+use crate::cli::{Resolved, parse_audit};
 
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum AuditPlan {
@@ -33,7 +36,7 @@ impl AuditPlan {
     }
 
     /// Returns the flags that select the runs, and those for the report.
-    pub(crate) fn sweep_mut(&mut self) -> (&mut SeedArgs, &mut AnswerArgs) {
+    pub(crate) fn sweep_mut(&mut self) -> (&mut SeedOptions, &mut VerdictOptions) {
         match self {
             Self::File(args) => (&mut args.seeds, &mut args.answer),
             Self::Maelstrom(args) => (&mut args.seeds, &mut args.answer),
@@ -95,7 +98,7 @@ impl AuditPlan {
     pub(crate) fn from_json(json: &Json) -> anyhow::Result<(Self, CommandLine)> {
         if let Ok(arguments) = Vec::<String>::deserialize(&json["arguments"]) {
             let (plan, resolved) = parse_audit(renamed::arguments(&arguments))?;
-            return Ok((plan.for_worlds(), resolved.command));
+            return Ok((plan.for_worlds(), resolved.0.command));
         }
 
         let stored = StoredPlan::deserialize(json).map_err(|error| {

@@ -8,10 +8,10 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use tribunal_audit::server::Options;
 use tribunal_engine::run::coverage::Topic;
+use tribunal_session::invocation::CommandLine;
 
 use super::AuditPlan;
 use super::maelstrom::stored::StoredMaelstrom;
-use crate::cli::plan::command_line::CommandLine;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredPlan {

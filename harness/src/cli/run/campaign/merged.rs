@@ -17,8 +17,10 @@ use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::file::Mark;
 use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::summary::reason;
 use tribunal_report::{Report, escape};
+use tribunal_session::files::outputs;
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 
 use super::claims::Claims;
@@ -28,8 +30,6 @@ use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, FindingResult, PartResult};
 use super::sums;
-use crate::cli::files::outputs;
-use crate::cli::{Exit, Failure};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
 const COUNTS: [(&str, &str); 3] = [

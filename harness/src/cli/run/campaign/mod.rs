@@ -23,17 +23,18 @@ use std::path::{Path, PathBuf};
 
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::kept;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::{Detail, print, print_report};
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::options::values::job_count;
+use tribunal_session::options::{MessageFormat, ReportOptions};
+use tribunal_session::parallel::in_parallel;
+use tribunal_session::publish::Publisher;
 
-use crate::cli::plan::answer::ReportArgs;
+use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::values::job_count;
-use crate::cli::report::publish::Publisher;
 use crate::cli::run::explore;
-use crate::cli::{
-    Exit, Failure, MessageFormat, Resolved, in_parallel, interrupt, unless_interrupted,
-};
 use merged::{Merged, Purpose};
 use numbers::{Numbers, numbers};
 use plan::ShardPlan;
@@ -120,7 +121,7 @@ enum CampaignCommand {
         #[arg(short, long, value_name = "N", default_value = "1", value_parser = job_count())]
         jobs: u16,
         #[command(flatten)]
-        report: ReportArgs,
+        report: ReportOptions,
     },
     /// Show the missing shards and the failures so far. Writes no files, and exits with 0
     #[command(with_help = help(&[("tribunal campaign status night", "")], &["message-format", "quiet"]))]
@@ -140,7 +141,7 @@ enum CampaignCommand {
         /// The directory of the plan
         directory: PathBuf,
         #[command(flatten)]
-        report: ReportArgs,
+        report: ReportOptions,
     },
     /// Plan the next seeds, with more of them for settings that still reach new coverage
     #[command(with_help = help(&[NEXT], &[]))]
@@ -289,7 +290,7 @@ fn loopback_addresses(count: usize) -> io::Result<Vec<String>> {
 fn publish(
     merged: &Merged,
     directory: &Path,
-    args: &ReportArgs,
+    args: &ReportOptions,
     resolved: &Resolved,
     exit: Exit,
 ) -> Exit {

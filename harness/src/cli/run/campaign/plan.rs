@@ -8,15 +8,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tribunal_audit::server::Settings;
 use tribunal_engine::util::command::program;
+use tribunal_engine::util::parse::seeds;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::Digest;
 use tribunal_report::directory::{refuse_newer, write_json};
+use tribunal_report::exit::Failure;
 
 use crate::cli::plan::pinned::{PROFILE_FLAGS, Pinned};
-use crate::cli::plan::seeds::seeds;
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::explore;
-use crate::cli::{CliCommand, Failure, Resolved, parse};
+use crate::cli::{CliCommand, Resolved, parse};
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tribunal_audit::world::{digest_of, opened_files};
 use tribunal_histories::Digest;
+use tribunal_session::files::{WORLD_FILE, subfolders};
 
 use super::plan::SeedlessCommand;
-use crate::cli::files::recording::{WORLD_FILE, subfolders};
 use crate::cli::run::audit::AuditPlan;
 
 /// A digest for each file. The paths of those in the project are relative, so that it can be moved.

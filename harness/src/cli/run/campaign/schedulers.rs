@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use tribunal_engine::util::command::quoted;
 use tribunal_report::directory::write_text;
+use tribunal_report::exit::Failure;
 
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
-use crate::cli::Failure;
 
 /// The most jobs of a GitHub matrix that run at the same time.
 const GITHUB_JOBS: usize = 20;

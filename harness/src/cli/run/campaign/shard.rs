@@ -15,16 +15,18 @@ use tribunal_engine::util::secrets;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::Digest;
 use tribunal_report::directory::refuse_newer;
+use tribunal_report::exit::Failure;
+use tribunal_session::files::corpus;
+use tribunal_session::files::keepable::Keepable;
+use tribunal_session::interrupt;
 
 use super::plan::{SeedlessCommand, ShardPlan};
 use super::programs::Programs;
-use crate::cli::files::corpus;
-use crate::cli::files::keepable::Keepable;
 use crate::cli::plan::pinned::remove_variables;
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::explore::SHARD_FILE;
 use crate::cli::run::job::{Job, RUN_JOB};
-use crate::cli::{Failure, Resolved, command, interrupt};
+use crate::cli::{Resolved, command};
 
 /// The format version of the file of a shard.
 const VERSION: u32 = 1;
@@ -299,7 +301,7 @@ impl Part<'_> {
 
         let (subject, mut programs) = (cell.subject_digest(), Programs::of(cell));
         let ended = interrupt::output(process.args(arguments).stdin(Stdio::null()), work)?;
-        if interrupt::interrupted() {
+        if tribunal_report::exit::interrupted() {
             return Err(interrupt::failure().into());
         }
 

@@ -9,8 +9,12 @@ use tribunal_engine::util::quantity::grouped;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
 use tribunal_report::Report;
+use tribunal_report::exit::{Exit, interrupted};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::options::MessageFormat;
+use tribunal_session::publish::test_case;
 use tribunal_simulator::claim::Overview;
 use tribunal_simulator::runner::runner;
 
@@ -19,11 +23,7 @@ use super::flags::Args;
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
 use crate::cli::files::traces::property_label;
-use crate::cli::report::publish::test_case;
-use crate::cli::{
-    Exit, MessageFormat, Resolved, interrupt, interrupted, protocol_named, shown_name,
-    unless_interrupted,
-};
+use crate::cli::{Resolved, protocol_named, shown_name};
 
 const HEADING: &str = "verdict  search                               distinct      generated  depth    CPU s     MiB  settings";
 

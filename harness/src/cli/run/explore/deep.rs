@@ -4,13 +4,13 @@ use serde_json::json;
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::Exploration;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd, DeepSearch};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::report::{Reporter, Violation};
 use super::watch::Watcher;
-use crate::cli::{Exit, Failure};
 
 pub(super) fn prepare(
     args: &Args,

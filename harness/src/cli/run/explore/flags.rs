@@ -8,6 +8,7 @@ use clap::{Args as _, FromArgMatches};
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::util::machine::memory_or_auto;
+use tribunal_engine::util::parse::{seconds, seed};
 use tribunal_exploration::{
     Asked, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
 };
@@ -15,17 +16,17 @@ use tribunal_maelstrom::Topology;
 use tribunal_protocols::Bugs;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
+use tribunal_report::exit::Failure;
+use tribunal_session::options::values::{job_count, named};
+use tribunal_session::options::{LIMITS, MessageFormat, ReportOptions};
 use tribunal_simulator::explore::ExploreRequest;
 
 use super::bounds::{self, Grain};
 use super::long::LongSearch;
 use super::watch::Watcher;
-use crate::cli::plan::answer::ReportArgs;
-use crate::cli::plan::help::{Help, LIMITS, WithHelp};
+use crate::cli::plan::help::{Help, WithHelp};
 use crate::cli::plan::simulation;
-use crate::cli::plan::values::job_count;
-use crate::cli::plan::values::{named, seconds};
-use crate::cli::{Failure, MessageFormat, planted_bugs, seed};
+use crate::cli::planted_bugs;
 
 const HELP: Help = Help {
     examples: &[
@@ -206,7 +207,7 @@ pub(crate) struct Args {
     pub(super) long: LongSearch,
 
     #[command(flatten)]
-    pub(crate) report: ReportArgs,
+    pub(crate) report: ReportOptions,
 
     /// Also write the trace of a counterexample to this file, with an HTML page beside it if the name ends in .jsonl
     /// [default: explore.jsonl in the run folder]

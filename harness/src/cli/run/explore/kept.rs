@@ -12,10 +12,10 @@ use tribunal_engine::util::command::quoted;
 use tribunal_histories::{History, fingerprint};
 use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
+use tribunal_session::files::keepable::{Keepable, portable};
 
 use super::flags::{Args, Bounds};
 use crate::cli::Resolved;
-use crate::cli::files::keepable::{Keepable, portable};
 
 /// The flags that do not change what a search finds.
 const DROPPED_FLAGS: [&str; 7] = [

@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tribunal_engine::util::parse::seconds;
 use tribunal_exploration::{SearchOptions, Shard, Storage, Workers};
 use tribunal_histories::SortedSet;
+use tribunal_report::exit::Failure;
 
 use super::flags::{Args, SearchOrder};
-use crate::cli::plan::values::seconds;
-use crate::cli::{Failure, protocol_named};
+use crate::cli::protocol_named;
 
 /// The file in a shard's run folder from which `tribunal campaign` merges the verdict.
 pub(crate) const SHARD_FILE: &str = "shard.json";

@@ -33,9 +33,11 @@ use tribunal_checkers::Answer;
 use tribunal_exploration::Cut;
 use tribunal_maelstrom as maelstrom;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_session::interrupt;
 use tribunal_simulator::runner::runner;
 
-use crate::cli::{Exit, Failure, Resolved, interrupt, protocol_named, shown_name};
+use crate::cli::{Resolved, protocol_named, shown_name};
 use flags::SearchOrder;
 use outcome::Outcome;
 use recommended::Rounds;

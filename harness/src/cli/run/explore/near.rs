@@ -5,15 +5,17 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Limits;
 use tribunal_engine::util::quantity::{counted, grouped};
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::{Fact, Report};
+use tribunal_session::interrupt;
 use tribunal_simulator::nearest::{SearchReport, shorten, shortest_within};
 use tribunal_simulator::shrink::Shrunk;
 
 use super::flags::Args;
 use super::report::{Reporter, Violation, why_incomplete};
+use crate::cli::Resolved;
 use crate::cli::files::recording::Recording;
 use crate::cli::files::traces::{Replay, is_audit, protocol_of, read_trace};
-use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted};
 
 pub(super) fn run(args: &Args, resolved: &Resolved, argument: &Path) -> anyhow::Result<Exit> {
     let unsupported = || {

@@ -9,7 +9,9 @@ use tribunal_exploration::{Atomicity, Budget, Shard};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::{Claim, Coverage, Extent, SMOKE_TEST_STATES};
 use tribunal_report::directory::write_json;
+use tribunal_report::exit::Exit;
 use tribunal_report::{Fact, Report};
+use tribunal_session::publish::test_case;
 use tribunal_simulator::claim::{Overview, of_guided_runs};
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd};
 
@@ -21,8 +23,7 @@ use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
 use super::sometimes::Witnesses;
 use super::{broken, deep};
-use crate::cli::report::publish::test_case;
-use crate::cli::{Exit, shown_name};
+use crate::cli::shown_name;
 
 #[derive(Default)]
 pub(super) struct Outcome {

@@ -7,12 +7,13 @@ use tribunal_engine::util::spelling;
 use tribunal_exploration::{Atomicity, Timeouts};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::exit::Failure;
 use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
 use super::bounds::Grain;
 use super::flags::{Args, Bounds, SearchOrder};
-use crate::cli::{Failure, Resolved};
+use crate::cli::Resolved;
 
 /// With any of these flags, nothing is taken from the default search.
 const OWN_SEARCH_FLAGS: [&str; 6] = ["client", "timeouts", "terms", "begin", "finally", "search"];

@@ -20,6 +20,7 @@ use tribunal_exploration::Cut;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_simulator::explore::deep::{DeepEnd, DeepSearch};
 use tribunal_simulator::explore::plan::Widening;
 use tribunal_simulator::explore::{config_of, doubt_of, properties_of, why_cut};
@@ -30,8 +31,8 @@ use super::outcome::Outcome;
 use super::searched::FinishedSearch;
 use super::watch::Watcher;
 use super::{deep, wider};
+use crate::cli::Resolved;
 use crate::cli::files::traces::property_label;
-use crate::cli::{Failure, Resolved, interrupted};
 
 /// The most states of a small search in the first two rounds.
 const STATES: [usize; 2] = [2_000, 32_000];

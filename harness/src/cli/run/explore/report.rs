@@ -14,17 +14,19 @@ use tribunal_exploration::{Cut, Exploration};
 use tribunal_histories::Trace;
 use tribunal_report::claim::Claim;
 use tribunal_report::directory::kept;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, json};
+use tribunal_session::interrupt::unless_interrupted;
+use tribunal_session::invocation::CommandLine;
+use tribunal_session::publish::Publisher;
 use tribunal_simulator::explore::why_cut;
 
 use super::flags::Args;
 use super::kept::KeptSearch;
+use crate::cli::Resolved;
 use crate::cli::files::traces::Replay;
-use crate::cli::plan::command_line::CommandLine;
-use crate::cli::report::publish::Publisher;
-use crate::cli::{Exit, Failure, Resolved, interrupted, unless_interrupted};
 
 /// The file in the run folder with the trace of the last counterexample, unless `--output` names another.
 const TRACE_FILE: &str = "explore.jsonl";

@@ -13,6 +13,7 @@ use tribunal_exploration::{Asked, Cut, Exploration, SearchOptions, Strategy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
 use tribunal_report::claim::{Bound, Bounds, Claim};
+use tribunal_report::exit::Failure;
 use tribunal_report::explain::labelled;
 use tribunal_report::progress::now;
 use tribunal_simulator::claim::reached::unread_write;
@@ -24,7 +25,7 @@ use super::flags::Args;
 use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
-use crate::cli::{Failure, protocol_named, shown_name};
+use crate::cli::{protocol_named, shown_name};
 
 /// The properties that a correct protocol violates if a lease may last for any time.
 const NEED_CLOCKS: [&str; 5] = ["RI17", "RI18", "MP5", "MP9", LINEARIZABILITY];

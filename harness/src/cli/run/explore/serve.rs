@@ -6,6 +6,7 @@ use std::thread;
 use tiny_http::Server;
 use tribunal_engine::util::quantity::grouped;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::pages::diagram;
 use tribunal_report::progress::note;
 use tribunal_simulator::explore::{self, explore_protocol_with};
@@ -15,7 +16,7 @@ use super::flags::Args;
 use super::front;
 use super::watch::Watcher;
 use crate::cli::files::traces::property_label;
-use crate::cli::{Exit, Failure, shown_name};
+use crate::cli::shown_name;
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(

@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 
 use tribunal_engine::util::machine::resident_bytes;
 use tribunal_engine::util::quantity::{counted, grouped, size};
+use tribunal_report::exit::interrupted;
 use tribunal_report::progress::now;
-
-use crate::cli::interrupted;
 
 /// The time between two checks of a search.
 const TICK: Duration = Duration::from_millis(10);

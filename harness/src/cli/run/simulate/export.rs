@@ -7,10 +7,9 @@ use std::{fs, io};
 
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject};
+use tribunal_report::exit::Failure;
 use tribunal_simulator::export::Export;
 use tribunal_simulator::plan::Plan;
-
-use crate::cli::Failure;
 
 /// A plan that exports the runs of a sweep, but not those that shrink a failure.
 pub(super) struct Exporting<'a> {

@@ -5,10 +5,10 @@ use serde::Serialize;
 use tribunal_histories::Digest;
 use tribunal_protocols::Bugs;
 use tribunal_protocols::draw::{Domain, Draw};
+use tribunal_session::parallel::in_parallel;
 
 use super::cases::Case;
 use super::rounds::{Spread, spread};
-use crate::cli::parallel::in_parallel;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Trials {

@@ -12,21 +12,22 @@ use std::path::PathBuf;
 use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::Findings;
+use tribunal_engine::util::parse::seed;
 use tribunal_engine::util::quantity::counted;
 use tribunal_protocols::Bugs;
 use tribunal_report::Report;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::Progress;
 use tribunal_report::terminal::print;
+use tribunal_session::files::outputs;
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::options::values::job_count;
+use tribunal_session::options::{MessageFormat, ReportOptions};
+use tribunal_session::parallel::jobs;
+use tribunal_session::publish::Publisher;
 
-use crate::cli::files::outputs;
-use crate::cli::plan::answer::ReportArgs;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::values::job_count;
-use crate::cli::report::publish::Publisher;
-use crate::cli::{
-    Exit, Failure, MessageFormat, Resolved, interrupt, interrupted, jobs, planted_bugs,
-    protocol_named, seed, unless_interrupted,
-};
+use crate::cli::{Resolved, planted_bugs, protocol_named};
 use cases::{Case, HEADING, Judged, Row, default_trials};
 use measure::Trials;
 
@@ -88,7 +89,7 @@ pub(crate) struct Args {
     plot: Option<PathBuf>,
 
     #[command(flatten)]
-    report: ReportArgs,
+    report: ReportOptions,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use tribunal_engine::util::command::quoted;
 use tribunal_histories::file;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::terminal::print;
 
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Exit, Failure};
 
 const HELP: Help = Help {
     examples: &[

@@ -15,11 +15,10 @@ use regex_lite::Regex;
 use tribunal_audit::stored_logs::{Chronology, Lines, LogPatterns};
 use tribunal_histories::format::decode;
 use tribunal_histories::{Digest, Order};
+use tribunal_report::exit::Failure;
 use tribunal_report::progress::note;
-
-use crate::cli::Failure;
-use crate::cli::files::allowance::Allowance;
-use crate::cli::files::input::{self, plain_name};
+use tribunal_session::input::allowance::Allowance;
+use tribunal_session::input::{self, plain_name};
 
 /// All files are open at once, and many systems allow 1,024.
 const FILES_MAX: usize = 1_000;

@@ -19,16 +19,18 @@ use tribunal_engine::judge::obligation::{Cause, Counts, EventSource, Need, Oblig
 use tribunal_histories::History;
 use tribunal_histories::protocol_events::Protocol;
 use tribunal_report::directory::kept;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::summary::events;
 use tribunal_report::{Checked, Fact, Report, junit, pages};
+use tribunal_session::files::outputs;
+use tribunal_session::interrupt;
+use tribunal_session::publish::Publisher;
 
 use self::reading::Reading;
 use super::options::Args;
 use super::stored::{DECIDING_FLAGS, StoredCheck};
-use crate::cli::files::outputs;
-use crate::cli::report::publish::Publisher;
-use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted};
+use crate::cli::Resolved;
 
 /// The flags that apply only to protocol events.
 pub(super) const FLAGS: [&str; 3] = ["patterns", "node-from", "accept-untested-groups"];

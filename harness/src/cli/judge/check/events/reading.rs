@@ -17,13 +17,13 @@ use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Order;
 use tribunal_histories::protocol_events::Protocol;
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::Progress;
+use tribunal_session::input::allowance::Allowance;
 
 use super::files::{Finder, Log, node_names, open};
-use crate::cli::files::allowance::Allowance;
 use crate::cli::judge::check::options::Args;
 use crate::cli::judge::check::readings::{Comparison, compare};
-use crate::cli::{Failure, interrupted};
 
 /// The most lines of a pipe that are held in memory for its survey.
 const PIPE_SURVEY_LINES_MAX: usize = 5_000_000;

@@ -4,8 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use tribunal_audit::server::is_connection_string;
-
-use crate::cli::Failure;
+use tribunal_report::exit::Failure;
 
 /// Refuses an audit of a connection string, such as `host=db password=abcd`, without quoting it.
 pub(crate) fn refuse_connection_strings(arguments: &[OsString]) -> Result<(), Failure> {

@@ -16,14 +16,17 @@ use std::time::Duration;
 use clap::builder::BoolishValueParser;
 use tribunal_audit::load::Load;
 use tribunal_audit::server::{EvidenceSource, NODES_MAX, NetworkKind, SqlIsolation, Technique};
+use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity;
+use tribunal_session::options::values::{job_count, rate};
+use tribunal_session::options::{LIMITS, SeedOptions, VerdictOptions, WORKLOAD};
+
+use super::{COMMON_FLAGS, Nodes, nodes};
+use crate::cli::Resolved;
+use crate::cli::plan::help::{Help, WithHelp};
 
 #[cfg(target_os = "linux")]
 pub(crate) use self::connection_strings::refuse_connection_strings;
-use super::{COMMON_FLAGS, Nodes, nodes};
-use crate::cli::plan::help::{Help, LIMITS, WORKLOAD, WithHelp};
-use crate::cli::plan::values::{job_count, rate, seconds};
-use crate::cli::{AnswerArgs, Resolved, SeedArgs};
 
 const HELP: Help = Help {
     examples: &[
@@ -168,7 +171,7 @@ pub(crate) struct Args {
     pub(crate) virtual_time: bool,
 
     #[command(flatten, next_help_heading = LIMITS)]
-    pub(crate) seeds: SeedArgs,
+    pub(crate) seeds: SeedOptions,
 
     /// Continue the search from what this file has learned, and save it there afterwards
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "schedule_from"])]
@@ -198,7 +201,7 @@ pub(crate) struct Args {
     pub(crate) jobs: Option<u16>,
 
     #[command(flatten)]
-    pub(crate) answer: AnswerArgs,
+    pub(crate) answer: VerdictOptions,
 
     /// True if the user has chosen no faults, so that the file's schedule applies.
     #[arg(skip)]

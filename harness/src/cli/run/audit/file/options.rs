@@ -2,9 +2,9 @@
 
 use tribunal_audit::embedded;
 use tribunal_audit::server::Options;
+use tribunal_session::options::{SeedOptions, VerdictOptions};
 
 use super::Args;
-use crate::cli::{AnswerArgs, SeedArgs};
 
 impl From<Args> for Options {
     fn from(args: Args) -> Self {
@@ -73,8 +73,8 @@ impl From<Options> for Args {
             has_default_faults: options.has_default_faults,
             has_default_rate: options.has_default_rate,
             isolation_of_level: options.isolation_of_level,
-            seeds: SeedArgs::default(),
-            answer: AnswerArgs::default(),
+            seeds: SeedOptions::default(),
+            answer: VerdictOptions::default(),
         }
     }
 }

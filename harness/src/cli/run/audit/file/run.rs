@@ -19,16 +19,18 @@ use tribunal_engine::subject::{Subject, erased};
 use tribunal_engine::util::secrets;
 use tribunal_report::Fact;
 use tribunal_report::directory::run_directory;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::folder::RunFolder;
 use tribunal_report::progress::{Progress, note, now};
+use tribunal_session::files::scratch::scratch_folder;
+use tribunal_session::files::{WORLD_FILE, corpus, read_json, subfolders};
+use tribunal_session::interrupt;
+use tribunal_session::parallel::audit_jobs;
+use tribunal_session::sweep::{Regressions, Session};
 
 use super::Args;
-use crate::cli::files::corpus;
-use crate::cli::files::recording::{WORLD_FILE, read_json, subfolders};
-use crate::cli::files::scratch::scratch_folder;
-use crate::cli::parallel::audit_jobs;
+use crate::cli::Resolved;
 use crate::cli::run::audit::NODES;
-use crate::cli::{Exit, Failure, Regressions, Resolved, SweepCommand, interrupt, interrupted};
 
 /// The folder beside the runs with the logs of the last first run that failed in virtual time.
 const FAILED_WORLD: &str = "virtual-time-logs";
@@ -152,8 +154,8 @@ impl Args {
             return self.run_self_test(serialized, &audit, &clock, &machine, resolved);
         }
 
-        let mut session =
-            SweepCommand::begin_in(directory, &self.answer, name, regressions, resolved)?;
+        let mut session = Session::begin_in(directory, &self.answer, name, regressions, resolved)?;
+        session.programs = Some(tribunal_audit::world::PROGRAMS);
         session.subject_file = self.text_for_page();
         let folder = session.directory().join(NODES);
         let plans = audit.plans(&clock, &machine, &folder)?;
@@ -214,7 +216,7 @@ impl Args {
         let (folder, name) = subject_file.unwrap_or((Path::new(""), self.file.as_os_str()));
         let mut regressions = Regressions::read(&self.answer, folder, &name.to_string_lossy())?;
         if subject_file.is_some() && self.answer.regressions.test_name.is_none() {
-            regressions.adopt_orphans(folder);
+            regressions.adopt_orphans(folder, &tribunal_audit::server::SUBJECT_EXTENSIONS);
         }
         Ok(regressions)
     }
@@ -353,7 +355,9 @@ impl Args {
         let mut options = self
             .seeds
             .sweep(audit.default_seeds(), run_limit, &self.answer)?;
-        if audit.tries_all_workloads() && self.seeds.is_usual() {
+        if tribunal_audit::embedded::host().is_some()
+            || audit.tries_all_workloads() && self.seeds.is_usual()
+        {
             options.until = Some(Answer::Invalid);
         }
         if self.is_search(clock) && !self.seeds.names_seeds() {

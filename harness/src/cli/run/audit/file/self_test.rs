@@ -5,8 +5,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::Path;
 
 use serde::Serialize;
-use serde_json::Value as Json;
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use tribunal_audit::clock::Clock;
 use tribunal_audit::server::self_test::{Control, Outcome, Reason, Trial};
 use tribunal_audit::server::{Audit, Machine, Plan};
@@ -19,15 +18,16 @@ use tribunal_engine::search::sweep::{self, Sweep};
 use tribunal_engine::subject::{Subject, erased};
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::kept;
+use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::Progress;
 use tribunal_report::{Report, summary};
+use tribunal_session::interrupt::{self, unless_interrupted};
+use tribunal_session::parallel::audit_jobs;
+use tribunal_session::publish::Publisher;
 
 use super::Args;
-use crate::cli::interrupt::{self, INTERRUPTED};
-use crate::cli::parallel::audit_jobs;
-use crate::cli::report::publish::Publisher;
-use crate::cli::{Exit, Failure, Resolved, interrupted, unless_interrupted};
+use crate::cli::Resolved;
 
 /// How many seeds each control gets by default.
 const SEEDS: u64 = 4;

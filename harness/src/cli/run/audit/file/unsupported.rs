@@ -2,8 +2,9 @@
 
 use serde_json::Value as Json;
 use tribunal_audit::world::InnerRun;
+use tribunal_report::exit::{Exit, Failure};
 
-use crate::cli::{Exit, Failure, Resolved};
+use crate::cli::Resolved;
 
 const WHY: &str = "audits of servers need Linux; use a container or a virtual machine";
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tribunal_audit::load::Load;
 use tribunal_maelstrom::{Distribution, Faults, Topology};
+use tribunal_session::options::{SeedOptions, VerdictOptions};
 
 use super::super::Nodes;
 use super::Args;
-use crate::cli::{AnswerArgs, SeedArgs};
 
 #[derive(Serialize, Deserialize)]
 pub(in super::super) struct StoredMaelstrom {
@@ -93,8 +93,8 @@ impl From<StoredMaelstrom> for Args {
             node_timeout: stored.node_timeout,
             jobs: stored.jobs,
             check_determinism: stored.check_determinism,
-            seeds: SeedArgs::default(),
-            answer: AnswerArgs::default(),
+            seeds: SeedOptions::default(),
+            answer: VerdictOptions::default(),
         }
     }
 }

@@ -11,7 +11,10 @@ use tribunal_maelstrom::codec::WorkloadCodec;
 use tribunal_maelstrom::explore::{Explorer, Operations};
 use tribunal_maelstrom::{Config, Edition, Topology, WorldSetup};
 use tribunal_protocols::Bugs;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::pages::diagram;
+use tribunal_session::files::scratch::scratch_folder;
+use tribunal_session::interrupt;
 use tribunal_simulator::explore::ExploreRequest;
 use tribunal_simulator::explore::plan::{Clients, Deepening, OpenBounds, Opening};
 
@@ -19,9 +22,8 @@ use super::flags::{Args, operations_of};
 use super::kept::KeptSearch;
 use super::report::Reporter;
 use super::serve;
-use crate::cli::files::scratch::scratch_folder;
+use crate::cli::Resolved;
 use crate::cli::plan::command_line;
-use crate::cli::{Exit, Failure, Resolved, interrupt, interrupted};
 use target::{Attempt, Program};
 
 /// The flags that only programs have.

@@ -9,13 +9,13 @@ use tribunal_engine::judge::obligation::{Cause, Need, Obligation, Unmet};
 use tribunal_exploration::{Asked, Budget, Cut};
 use tribunal_histories::NodeId;
 use tribunal_maelstrom::explore::{Explorer, Operations, Statistics, Unavailable, named_timers};
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_simulator::claim::{Witness, reached};
 use tribunal_simulator::explore;
 
 use super::super::flags::Args;
 use super::super::report::why_incomplete;
 use super::target::{Attempt, Program, Results, Sample};
-use crate::cli::{Failure, interrupted};
 
 /// Returns the doubts about searches without a violation. This may execute the program.
 pub(super) fn doubts(

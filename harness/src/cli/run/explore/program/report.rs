@@ -11,8 +11,10 @@ use tribunal_maelstrom::explore::{
     Cause, Excuse, HORIZON, Halt, Merge, Operations, Statistics, waits_of,
 };
 use tribunal_report::claim::{Coverage, Extent, Property};
+use tribunal_report::exit::Exit;
 use tribunal_report::summary::events;
 use tribunal_report::{Checked, Fact, Report};
+use tribunal_session::invocation::CommandLine;
 use tribunal_simulator::explore::plan::Unanswered;
 
 use super::super::flags::Args;
@@ -20,8 +22,6 @@ use super::super::report::{Reporter, Violation};
 use super::obligations;
 use super::silent::SilentNodes;
 use super::target::{Attempt, Program, Results, Sample};
-use crate::cli::Exit;
-use crate::cli::plan::command_line::CommandLine;
 
 /// The flags that the next command leaves open. It keeps the user's faults and conditions.
 const RAISED_FLAGS: [&str; 11] = [

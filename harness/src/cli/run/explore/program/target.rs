@@ -9,6 +9,7 @@ use tribunal_engine::conclude::Doubt;
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Cut, Progress, Reached, SearchOptions};
 use tribunal_maelstrom::explore::{Explorer, Notes, Operations, SILENT, Searched, Watch};
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::now;
 use tribunal_simulator::claim::{Subject, Witness};
 use tribunal_simulator::explore::ExploreRequest;
@@ -17,7 +18,7 @@ use tribunal_simulator::explore::plan::{self, OpenBounds, Opening, Stop, Target,
 use super::super::flags::Args;
 use super::super::sometimes::Witnesses;
 use super::super::watch::Watcher;
-use crate::cli::{Failure, Resolved, interrupted};
+use crate::cli::Resolved;
 
 /// The default time for open bounds, and the same if they must grow to three leaders.
 const BUDGET: Duration = Duration::from_secs(60);

@@ -1,11 +1,10 @@
 //! Temporary folders.
 
 use tempfile::TempDir;
-
-use crate::cli::{Exit, Failure};
+use tribunal_report::exit::{Exit, Failure};
 
 /// Creates a temporary folder, which is removed when the result is dropped.
-pub(crate) fn scratch_folder() -> Result<TempDir, Failure> {
+pub fn scratch_folder() -> Result<TempDir, Failure> {
     tempfile::tempdir().map_err(|error| Failure {
         exit: Exit::Io,
         message: format!(

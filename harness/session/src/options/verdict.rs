@@ -12,54 +12,55 @@ use tribunal_engine::driver::ShrinkLimits;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::regression::file;
 use tribunal_engine::run::coverage::Topic;
+use tribunal_engine::util::parse::seconds;
 use tribunal_report::Fact;
 use tribunal_report::exit::Exit;
 use tribunal_report::terminal::Detail;
 
-use super::help::OUTPUT;
-use super::values::{named, seconds};
+use super::OUTPUT;
+use super::values::named;
 
 /// The default of `--out-dir`.
-pub(crate) const OUT_DIR: &str = "target/tribunal";
+pub const OUT_DIR: &str = "target/tribunal";
 
 // The flags of every command that reaches a verdict. A doc comment would replace that command's description.
 #[derive(Clone, Debug, Args, serde::Serialize, serde::Deserialize)]
 #[command(next_help_heading = OUTPUT)]
-pub(crate) struct ReportArgs {
+pub struct ReportOptions {
     /// Exit with 0 only for this verdict. Use `invalid` to test that a known bug is found
     #[arg(long, value_name = "VERDICT", env = "TRIBUNAL_EXPECT", value_parser = named(VERDICTS))]
-    pub(crate) expect: Option<Answer>,
+    pub expect: Option<Answer>,
 
     /// Fail on this verdict or a worse one
     #[arg(long, value_name = "VERDICT", default_value = "unknown")]
     #[arg(env = "TRIBUNAL_FAIL_ON", value_parser = named(FAIL_ON))]
-    pub(crate) fail_on: Answer,
+    pub fail_on: Answer,
 
     /// Write a JUnit XML report to this file
     #[arg(long, value_name = "FILE")]
-    pub(crate) junit: Option<PathBuf>,
+    pub junit: Option<PathBuf>,
 
     /// Print text or JSON Lines
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     #[arg(env = "TRIBUNAL_MESSAGE_FORMAT")]
-    pub(crate) message_format: MessageFormat,
+    pub message_format: MessageFormat,
 
     /// Create the folder of each run in this directory
     #[arg(long = "out-dir", value_name = "DIR")]
     #[arg(default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
-    pub(crate) out: PathBuf,
+    pub out: PathBuf,
 
     /// Print only the line with the verdict
     #[arg(short, long)]
-    pub(crate) quiet: bool,
+    pub quiet: bool,
 
     /// Also print details and statistics
     #[arg(short, long, overrides_with = "quiet")]
-    pub(crate) verbose: bool,
+    pub verbose: bool,
 }
 
 /// The names of the verdicts in flags.
-pub(crate) const VERDICTS: [(&str, Answer); 3] = [
+pub const VERDICTS: [(&str, Answer); 3] = [
     ("valid", Answer::Valid),
     ("invalid", Answer::Invalid),
     ("unknown", Answer::Unknown),
@@ -67,9 +68,9 @@ pub(crate) const VERDICTS: [(&str, Answer); 3] = [
 
 const FAIL_ON: [(&str, Answer); 2] = [("invalid", Answer::Invalid), ("unknown", Answer::Unknown)];
 
-impl ReportArgs {
+impl ReportOptions {
     /// Returns how much of a report is printed.
-    pub(crate) fn detail(&self) -> Detail {
+    pub fn detail(&self) -> Detail {
         match (self.quiet, self.verbose) {
             (true, _) => Detail::Quiet,
             (false, true) => Detail::Verbose,
@@ -78,7 +79,7 @@ impl ReportArgs {
     }
 
     /// Compares a verdict with `--expect`, if that was given.
-    pub(crate) fn expectation(&self, answer: Answer) -> Option<Fact> {
+    pub fn expectation(&self, answer: Answer) -> Option<Fact> {
         let (expected, got) = (word(self.expect?), word(answer));
         let text = if expected == got {
             expected.to_owned()
@@ -90,7 +91,7 @@ impl ReportArgs {
 
     /// Applies `--expect` and `--fail-on` to an exit code. Errors and interruptions are not verdicts, so they keep their
     /// codes.
-    pub(crate) fn exit_code(&self, exit: Exit) -> Exit {
+    pub fn exit_code(&self, exit: Exit) -> Exit {
         match (exit, self.expect) {
             (_, Some(expected)) if exit == expected.into() => Exit::Valid,
             (Exit::Valid | Exit::Invalid | Exit::Unknown, Some(_)) => Exit::Invalid,
@@ -104,47 +105,47 @@ impl ReportArgs {
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize,
 )]
-pub(crate) enum MessageFormat {
+pub enum MessageFormat {
     Human,
     Json,
 }
 
-// `ReportArgs`, and the flags that only commands with many seeds have.
+// `ReportOptions`, and the flags that only commands with many seeds have.
 #[derive(Clone, Debug, Args, serde::Serialize, serde::Deserialize)]
 #[command(next_help_heading = OUTPUT)]
-pub(crate) struct AnswerArgs {
+pub struct VerdictOptions {
     #[command(flatten)]
-    pub(crate) report: ReportArgs,
+    pub report: ReportOptions,
 
     /// Pass even if the runs did not exercise these (comma-separated): nodes, operations, faults, leaders
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     #[arg(env = "TRIBUNAL_ACCEPT_UNTESTED")]
-    pub(crate) accept_untested: Vec<Topic>,
+    pub accept_untested: Vec<Topic>,
 
     /// How to shrink a failure: by removing steps, or also by searching for a shorter run
     #[arg(long, value_name = "MODE", default_value = "on")]
     #[arg(env = "TRIBUNAL_SHRINK")]
-    pub(crate) shrink: Effort,
+    pub shrink: Effort,
 
     /// Stop shrinking a failure after this time [default: after a fixed amount of work, which does not depend on load]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
-    pub(crate) shrink_budget: Option<Duration>,
+    pub shrink_budget: Option<Duration>,
 
     /// Stop shrinking a failure of real programs after this many runs [default for a server: 100 with --runs]
     #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS")]
-    pub(crate) shrink_runs: Option<usize>,
+    pub shrink_runs: Option<usize>,
 
     /// Write the counts behind the verdict to this file, for a campaign (internal)
     #[arg(long, value_name = "FILE", hide = true)]
-    pub(crate) subtotal: Option<PathBuf>,
+    pub subtotal: Option<PathBuf>,
 
     #[command(flatten)]
-    pub(crate) regressions: RegressionArgs,
+    pub regressions: RegressionOptions,
 }
 
 // The flags about kept and accepted failures.
 #[derive(Clone, Debug, Args, serde::Serialize, serde::Deserialize)]
-pub(crate) struct RegressionArgs {
+pub struct RegressionOptions {
     /// The failures to run first or to accept, or `off` [default: tribunal-regressions.txt, beside the subject file]
     #[arg(
         id = "regressions",
@@ -152,44 +153,44 @@ pub(crate) struct RegressionArgs {
         value_name = "FILE",
         env = "TRIBUNAL_REGRESSIONS"
     )]
-    pub(crate) file: Option<PathBuf>,
+    pub file: Option<PathBuf>,
 
     /// Number of runs near each kept failure [default: 36, or fewer before a short search]
     #[arg(long, value_name = "N", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
-    pub(crate) nearby_runs: Option<u16>,
+    pub nearby_runs: Option<u16>,
 
     /// The name of the Rust test that runs this command
     #[arg(skip)]
-    pub(crate) test_name: Option<String>,
+    pub test_name: Option<String>,
 
     /// Leave the link to the latest run as it is, for `tribunal replay`
     #[arg(skip)]
-    pub(crate) replaying: bool,
+    pub replaying: bool,
 
     /// The file with the entry of a shrunk run, from which `tribunal shrink` continues
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) shrunk: Option<PathBuf>,
+    pub shrunk: Option<PathBuf>,
 }
 
 /// The built-in defaults, whatever the environment says.
-impl Default for AnswerArgs {
+impl Default for VerdictOptions {
     fn default() -> Self {
         let command = Self::augment_args(Command::new("")).mut_args(|arg| arg.env(None));
         Self::from_arg_matches(&command.get_matches_from([""])).expect("no flag is required")
     }
 }
 
-impl Deref for AnswerArgs {
-    type Target = ReportArgs;
+impl Deref for VerdictOptions {
+    type Target = ReportOptions;
 
-    fn deref(&self) -> &ReportArgs {
+    fn deref(&self) -> &ReportOptions {
         &self.report
     }
 }
 
-impl AnswerArgs {
-    pub(crate) fn shrink_limits(&self) -> ShrinkLimits {
+impl VerdictOptions {
+    pub fn shrink_limits(&self) -> ShrinkLimits {
         ShrinkLimits {
             effort: self.shrink,
             budget: self.shrink_budget,
@@ -202,7 +203,7 @@ impl AnswerArgs {
         }
     }
 
-    pub(crate) fn exit(&self, conclusion: &Conclusion) -> Exit {
+    pub fn exit(&self, conclusion: &Conclusion) -> Exit {
         self.exit_code(conclusion.into())
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tribunal_audit::server::SUBJECT_EXTENSIONS;
 use tribunal_engine::driver::{Kept, KeptRun};
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::finding::Finding;
@@ -15,28 +14,27 @@ use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::quoted;
 use tribunal_histories::History;
 use tribunal_report::directory::{kept, write_text};
-use tribunal_report::exit::Failure;
+use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::note;
 
-use crate::cli::files::keepable::{Keepable, REFINED_FILE, folder_of, portable};
-use crate::cli::files::recording::KEPT;
-use crate::cli::interrupt::interrupted;
-use crate::cli::plan::answer::AnswerArgs;
-use crate::cli::plan::command_line::CommandLine;
+use crate::files::KEPT;
+use crate::files::keepable::{Keepable, REFINED_FILE, folder_of, portable};
+use crate::invocation::CommandLine;
+use crate::options::VerdictOptions;
 
 /// The entries of one test in a regression file.
-pub(crate) struct Regressions {
+pub struct Regressions {
     path: PathBuf,
-    pub(crate) kept: Kept,
+    pub kept: Kept,
     /// The entries of other tests.
     others: Vec<Regression>,
     /// How the comments of new entries name the nodes.
-    pub(crate) node_names: NodeNames,
+    pub node_names: NodeNames,
 }
 
 impl Regressions {
     /// Reads the entries of a test. Unless the user names another, the file is in `folder`.
-    pub(crate) fn read(answer: &AnswerArgs, folder: &Path, test: &str) -> Result<Self, Failure> {
+    pub fn read(answer: &VerdictOptions, folder: &Path, test: &str) -> Result<Self, Failure> {
         let flags = &answer.regressions;
         let is_off = flags.file.as_deref() == Some(Path::new("off"));
         let path = flags
@@ -94,8 +92,8 @@ impl Regressions {
     }
 
     /// Returns whether that file has an accepted failure of any test.
-    pub(crate) fn accept_any(
-        answer: &AnswerArgs,
+    pub fn accept_any(
+        answer: &VerdictOptions,
         folder: &Path,
         is_wanted: fn(&Regression) -> bool,
     ) -> bool {
@@ -112,7 +110,7 @@ impl Regressions {
     }
 
     /// Takes over the entries of subject files that no longer exist, because the one in `folder` may be their new name.
-    pub(crate) fn adopt_orphans(&mut self, folder: &Path) {
+    pub fn adopt_orphans(&mut self, folder: &Path, extensions: &[&str]) {
         // A file that serves several folders may name subjects that are in neither.
         let is_beside = self.path == folder.join(file::NAME);
         if !is_beside && !self.kept.entries.is_empty() {
@@ -121,7 +119,7 @@ impl Regressions {
 
         let is_orphan = |entry: &Regression| {
             let extension = Path::new(&entry.test).extension().unwrap_or_default();
-            SUBJECT_EXTENSIONS.iter().any(|it| extension == *it)
+            extensions.iter().any(|it| extension == *it)
                 && !entry.id.is_empty()
                 && !folder.join(&entry.test).exists()
                 && !self.path.with_file_name(&entry.test).exists()
@@ -184,7 +182,7 @@ impl Regressions {
         let mut entry = self.kept.entry_for(finding, subject, &interrupted);
         entry.must_reach = self.kept.must_reach(&entry.symptom, assertions);
         // Only its test can run the audit of a Rust test.
-        if tribunal_audit::embedded::host().is_none() {
+        if command.test.is_none() {
             let words = command.words_for_entry();
             entry.command =
                 Vec::from_iter(words.iter().map(|word| quoted(&portable(word)))).join(" ");

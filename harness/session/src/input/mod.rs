@@ -1,13 +1,16 @@
 //! Opens the files that a command reads, compressed or not.
 
+pub mod allowance;
+pub mod compression;
+
 use std::fs::File;
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
 
-use tribunal_audit::compression::{EXTENSIONS, decompressed};
+use self::compression::{EXTENSIONS, decompressed};
 
 /// Opens a file, or standard input for `-`, and decompresses it if necessary.
-pub(crate) fn open(path: &Path) -> io::Result<Box<dyn BufRead + Send>> {
+pub fn open(path: &Path) -> io::Result<Box<dyn BufRead + Send>> {
     if path.as_os_str() == "-" {
         decompressed(io::stdin())
     } else {
@@ -16,7 +19,7 @@ pub(crate) fn open(path: &Path) -> io::Result<Box<dyn BufRead + Send>> {
 }
 
 /// Removes the extension of a compressed file: `n1.log.gz` becomes `n1.log`.
-pub(crate) fn plain_name(path: &Path) -> PathBuf {
+pub fn plain_name(path: &Path) -> PathBuf {
     let extension = path.extension().unwrap_or_default();
     if EXTENSIONS
         .iter()
@@ -29,7 +32,7 @@ pub(crate) fn plain_name(path: &Path) -> PathBuf {
 }
 
 /// Returns a file if it exists, or else a compressed copy of it.
-pub(crate) fn find(path: PathBuf) -> Option<PathBuf> {
+pub fn find(path: PathBuf) -> Option<PathBuf> {
     let compressed = EXTENSIONS.map(|extension| path.with_added_extension(extension));
     [path]
         .into_iter()

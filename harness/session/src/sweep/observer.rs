@@ -6,14 +6,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use maud::{Markup, html};
-use tribunal_audit::AVAILABILITY;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::driver::{KeptRun, Listener, Phase, Test};
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::judge::anomaly::decisive;
 use tribunal_engine::judge::violated::Violated;
-use tribunal_engine::judge::{LIVENESS, Outcomes, violated_by};
+use tribunal_engine::judge::{AVAILABILITY, LIVENESS, Outcomes, violated_by};
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_engine::search::sweep::{Ended, Run};
 use tribunal_engine::search::totals::Totals;
@@ -24,6 +23,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::directory::kept;
 use tribunal_report::event::{Event, EventLog};
+use tribunal_report::exit::interrupted;
 use tribunal_report::explain::violation_label;
 use tribunal_report::folder::write_history;
 use tribunal_report::pages::load::{charts, titled_charts};
@@ -31,11 +31,10 @@ use tribunal_report::pages::run::RunPicture;
 use tribunal_report::progress::{Progress, note};
 use tribunal_report::{Checked, sentences};
 
-use super::{RUNS, SweepCommand};
-use crate::cli::files::corpus;
-use crate::cli::files::status::StatusFile;
-use crate::cli::interrupted;
-use crate::cli::plan::command_line::GUIDED;
+use super::{RUNS, Session};
+use crate::files::corpus;
+use crate::files::status::StatusFile;
+use crate::invocation::GUIDED;
 
 /// A search ends after this many runs if nothing has worked in any of them.
 const HOPELESS_RUNS: u64 = 3;
@@ -44,7 +43,7 @@ const HOPELESS_RUNS: u64 = 3;
 const PASSING_KEPT: u64 = 20;
 
 pub(super) struct Observer<'a> {
-    command: &'a SweepCommand<'a>,
+    command: &'a Session<'a>,
     subjects: &'a [&'a dyn Subject],
     descriptions: Vec<Description>,
     /// The number of runs, if it is known in advance.
@@ -69,7 +68,7 @@ pub(super) struct Seen {
 
 impl<'a> Observer<'a> {
     pub(super) fn new(
-        command: &'a SweepCommand<'a>,
+        command: &'a Session<'a>,
         subjects: &'a [&'a dyn Subject],
         test: &Test<'_>,
         what: &str,

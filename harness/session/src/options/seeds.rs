@@ -7,22 +7,21 @@ use std::time::Duration;
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::Requested;
 use tribunal_engine::search::sweep;
-pub(crate) use tribunal_simulator::testing::seeds::{seed, seeds};
+use tribunal_engine::util::parse::{seconds, seed, seeds};
+use tribunal_report::exit::Failure;
 
-use super::answer::ReportArgs;
-use super::help::LIMITS;
-use super::values::seconds;
-use crate::cli::Failure;
+use super::LIMITS;
+use super::verdict::ReportOptions;
 
 const LISTED_MAX: u64 = 100_000;
 
 // The seeds of a sweep.
 #[derive(Clone, Debug, Default, clap::Args, serde::Serialize, serde::Deserialize)]
 #[command(next_help_heading = LIMITS)]
-pub(crate) struct SeedArgs {
+pub struct SeedOptions {
     /// Run one seed (decimal, or hexadecimal with 0x)
     #[arg(long, value_name = "S", value_parser = seed)]
-    pub(crate) seed: Option<u64>,
+    pub seed: Option<u64>,
 
     /// Run these seeds: 4,6 or 0..100 (end excluded), 100..+50, or 0.. with --runs or --budget
     ///
@@ -35,11 +34,11 @@ pub(crate) struct SeedArgs {
 
     /// Make this many runs; a search stops at its first failure. Unlike --budget, this does not depend on the machine's speed or load; 0 runs only kept failures
     #[arg(long, value_name = "N", env = "TRIBUNAL_RUNS")]
-    pub(crate) runs: Option<u64>,
+    pub runs: Option<u64>,
 
     /// Start no new run after this much wall time
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_BUDGET", value_parser = seconds)]
-    pub(crate) budget: Option<Duration>,
+    pub budget: Option<Duration>,
 }
 
 /// Parses a range, or a list. A list stands for a range that begins with its first seed.
@@ -68,12 +67,12 @@ fn list_or_range(text: &str) -> Result<(Range<u64>, Vec<u64>), String> {
     ))
 }
 
-impl SeedArgs {
-    pub(crate) fn set_range(&mut self, range: Range<u64>) {
+impl SeedOptions {
+    pub fn set_range(&mut self, range: Range<u64>) {
         self.seeds = Some((range, Vec::new()));
     }
 
-    pub(crate) fn quota(&self) -> sweep::Quota {
+    pub fn quota(&self) -> sweep::Quota {
         let listed = self
             .seeds
             .iter()
@@ -85,7 +84,7 @@ impl SeedArgs {
         }
     }
 
-    pub(crate) fn requested(&self, options: &sweep::Options) -> Requested {
+    pub fn requested(&self, options: &sweep::Options) -> Requested {
         Requested {
             quota: self.quota(),
             is_one_seed: self.seed.is_some(),
@@ -95,12 +94,12 @@ impl SeedArgs {
     }
 
     /// Returns whether the user has limited neither the seeds nor the time.
-    pub(crate) fn is_usual(&self) -> bool {
+    pub fn is_usual(&self) -> bool {
         self.seed.is_none() && self.seeds.is_none() && self.budget.is_none() && self.runs.is_none()
     }
 
     /// Returns whether the user has said exactly which seeds to run. `--seeds 0..` only says where to begin.
-    pub(crate) fn names_seeds(&self) -> bool {
+    pub fn names_seeds(&self) -> bool {
         self.seed.is_some()
             || self
                 .seeds
@@ -109,7 +108,7 @@ impl SeedArgs {
     }
 
     /// Returns the seeds to run. If the user names none, these are the first `default_count` seeds.
-    pub(crate) fn range(&self, default_count: u64) -> Result<Range<u64>, Failure> {
+    pub fn range(&self, default_count: u64) -> Result<Range<u64>, Failure> {
         match (self.seed, self.seeds.as_ref().map(|it| &it.0)) {
             (Some(seed), _) => Ok(seed..seed.saturating_add(1)),
             (None, None) if self.runs.is_some() => Ok(0..u64::MAX),
@@ -126,21 +125,20 @@ impl SeedArgs {
     }
 
     /// Returns the options for a sweep of these seeds, or of the first `default_count` seeds if the user names none. Runs are
-    /// made one at a time. `--expect invalid` and a `#[test]` stop at the first failure.
-    pub(crate) fn sweep(
+    /// made one at a time. `--expect invalid` stops at the first failure.
+    pub fn sweep(
         &self,
         default_count: u64,
         run_limit: Duration,
-        report: &ReportArgs,
+        report: &ReportOptions,
     ) -> Result<sweep::Options, Failure> {
-        let is_test = tribunal_audit::embedded::host().is_some();
         Ok(sweep::Options {
             seeds: self.range(default_count)?,
             jobs: 1,
             run_limit,
             budget: self.budget,
             twice_every: 0,
-            until: (report.expect == Some(Answer::Invalid) || is_test).then_some(Answer::Invalid),
+            until: report.expect.filter(|it| *it == Answer::Invalid),
             until_violated: None,
         })
     }

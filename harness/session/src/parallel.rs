@@ -6,23 +6,22 @@ use std::thread;
 
 use tribunal_engine::util::machine::Cgroup;
 use tribunal_histories::SortedMap;
-
-use super::interrupted;
+use tribunal_report::exit::interrupted;
 
 /// Returns how many items to work on at the same time. The default is one for each core.
-pub(crate) fn jobs(asked: Option<u16>) -> usize {
+pub fn jobs(asked: Option<u16>) -> usize {
     let cores = || thread::available_parallelism().map_or(1, usize::from);
     asked.map_or_else(cores, usize::from)
 }
 
 /// Returns the same for runs of real programs, whose default must also fit the limits of a container.
-pub(crate) fn audit_jobs(asked: Option<u16>) -> usize {
+pub fn audit_jobs(asked: Option<u16>) -> usize {
     asked.map_or_else(|| Cgroup::current().parallel_runs(), usize::from)
 }
 
 /// Works on all items, several at a time, until interrupted. Calls `watch` with each result as soon as it is available.
 /// Returns the results in the order of the items.
-pub(crate) fn in_parallel<T: Sync, R: Send>(
+pub fn in_parallel<T: Sync, R: Send>(
     jobs: usize,
     items: &[T],
     work: impl Fn(&T) -> R + Sync,

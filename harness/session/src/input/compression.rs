@@ -16,7 +16,7 @@ const ZSTD_WINDOW_BYTES_MAX: u64 = 1 << 31;
 
 const BUFFER_BYTES: usize = 256 << 10;
 
-pub(crate) type Stream = Box<dyn Read + Send>;
+pub type Stream = Box<dyn Read + Send>;
 
 #[derive(Clone, Copy)]
 enum Method {
@@ -54,7 +54,7 @@ impl Method {
     }
 }
 
-pub(crate) fn is_compressed(start: &[u8]) -> bool {
+pub fn is_compressed(start: &[u8]) -> bool {
     Method::of(start).is_some()
 }
 

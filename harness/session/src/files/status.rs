@@ -7,14 +7,14 @@ use std::time::Duration;
 use tribunal_engine::search::sweep::Options;
 use tribunal_engine::util::secrets;
 
-pub(crate) const STATUS_FILE: &str = "status.txt";
+pub const STATUS_FILE: &str = "status.txt";
 
 /// The file, which is removed when this is dropped. It is only a convenience, so errors are ignored.
-pub(crate) struct StatusFile(PathBuf);
+pub struct StatusFile(PathBuf);
 
 impl StatusFile {
     /// Says how many runs a sweep will make, or for how long.
-    pub(crate) fn begin(folder: &Path, what: &str, runs: Option<u64>, options: &Options) -> Self {
+    pub fn begin(folder: &Path, what: &str, runs: Option<u64>, options: &Options) -> Self {
         let end = match (runs, options.budget.as_ref().map(Duration::as_secs)) {
             (Some(runs), _) => format!("runs planned: {runs}"),
             (None, Some(seconds)) => format!("budget: {seconds} s"),
@@ -25,7 +25,7 @@ impl StatusFile {
         status
     }
 
-    pub(crate) fn set(&mut self, text: &str) {
+    pub fn set(&mut self, text: &str) {
         let _ = tribunal_histories::file::write(&self.0, &*secrets::hide(text));
     }
 }

@@ -16,9 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 use signal_hook::low_level::pipe;
-pub(crate) use tribunal_report::exit::{INTERRUPTED, interrupted};
-
-use super::{Exit, Failure};
+use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 
 /// A signal counts as the second only after this time. `timeout` sends each signal twice: to its child and to the group.
 const SECOND_SIGNAL_AFTER: Duration = Duration::from_millis(500);
@@ -28,7 +26,7 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// Handles Ctrl-C and SIGTERM from now on. The first signal asks the work to end, and the second ends the process at
 /// once.
-pub(crate) fn listen() -> io::Result<()> {
+pub fn listen() -> io::Result<()> {
     let code = i32::from(Exit::Interrupted.code());
     let ends_at_once = Arc::new(AtomicBool::new(false));
     let (mut first, signals) = UnixStream::pair()?;
@@ -49,14 +47,14 @@ pub(crate) fn listen() -> io::Result<()> {
 
 /// Runs work that may block forever, such as reading a pipe. Returns an error if the user interrupts it, and leaves the work
 /// to end with the process.
-pub(crate) fn interruptibly<T: Send + 'static>(
+pub fn interruptibly<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
     until(interrupted, work).ok_or_else(failure)
 }
 
 /// Runs blocking work in a thread, and stops waiting for it when `gives_up` returns true.
-pub(crate) fn until<T: Send + 'static>(
+pub fn until<T: Send + 'static>(
     mut gives_up: impl FnMut() -> bool,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Option<T> {
@@ -77,7 +75,7 @@ pub(crate) fn until<T: Send + 'static>(
 }
 
 /// Like [`Command::output`], but passes an interruption on. The output is collected in a folder.
-pub(crate) fn output(command: &mut Command, folder: &Path) -> io::Result<Output> {
+pub fn output(command: &mut Command, folder: &Path) -> io::Result<Output> {
     let [stdout, stderr] = ["stdout", "stderr"].map(|name| folder.join(name));
     let status = wait(
         command
@@ -93,7 +91,7 @@ pub(crate) fn output(command: &mut Command, folder: &Path) -> io::Result<Output>
 }
 
 /// Waits for a child, and passes an interruption on to it.
-pub(crate) fn wait(mut child: Child) -> io::Result<ExitStatus> {
+pub fn wait(mut child: Child) -> io::Result<ExitStatus> {
     while child.try_wait()?.is_none() {
         if interrupted() {
             kill_process(Pid::from_child(&child), Signal::INT)?;
@@ -105,7 +103,7 @@ pub(crate) fn wait(mut child: Child) -> io::Result<ExitStatus> {
 }
 
 /// Returns the error for work that was interrupted before it had a result.
-pub(crate) fn failure() -> Failure {
+pub fn failure() -> Failure {
     Failure {
         exit: Exit::Interrupted,
         message: "interrupted".to_owned(),
@@ -113,7 +111,7 @@ pub(crate) fn failure() -> Failure {
 }
 
 /// Returns the exit code of work that may have been interrupted.
-pub(crate) fn unless_interrupted(exit: impl Into<Exit>) -> Exit {
+pub fn unless_interrupted(exit: impl Into<Exit>) -> Exit {
     if interrupted() {
         Exit::Interrupted
     } else {

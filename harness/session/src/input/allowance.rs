@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use rustix::process::{Resource, getrlimit};
 use tribunal_engine::util::machine::{Cgroup, resident_bytes};
 use tribunal_engine::util::quantity::size;
+use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::now;
 
-use crate::cli::interrupt::{self, until};
-use crate::cli::{Exit, Failure, interrupted};
+use crate::interrupt::{self, until};
 
 /// The number of bytes between two looks at the clock and the memory. A smaller file is always read.
 const CHECK_EVERY_BYTES: usize = 1 << 20;
@@ -26,7 +26,7 @@ const MEMORY_MIN: usize = 32 << 20;
 
 /// The time and the memory that reading may take.
 #[derive(Clone, Debug)]
-pub(crate) struct Allowance {
+pub struct Allowance {
     began: Instant,
     time: Option<Duration>,
     held: usize,
@@ -37,7 +37,7 @@ pub(crate) struct Allowance {
 
 impl Allowance {
     /// Starts the clock. Without `memory`, the limits of the container and the process apply.
-    pub(crate) fn new(time: Option<Duration>, memory: Option<usize>) -> Self {
+    pub fn new(time: Option<Duration>, memory: Option<usize>) -> Self {
         let address_space = getrlimit(Resource::As)
             .current
             .map_or(usize::MAX, |it| (it / ADDRESS_SPACE_FACTOR) as usize);
@@ -52,18 +52,18 @@ impl Allowance {
         }
     }
 
-    pub(crate) fn time_left(&self) -> Option<Duration> {
+    pub fn time_left(&self) -> Option<Duration> {
         self.time
             .map(|time| time.saturating_sub(self.began.elapsed()))
     }
 
     /// Returns whether the time is over, or the user has interrupted.
-    pub(crate) fn is_late(&self) -> bool {
+    pub fn is_late(&self) -> bool {
         interrupted() || self.time_left() == Some(Duration::ZERO)
     }
 
     /// Looks at the clock and the memory, and returns whether reading must stop.
-    pub(crate) fn is_spent(&self) -> bool {
+    pub fn is_spent(&self) -> bool {
         if self.is_late() {
             self.reached
                 .get_or_init(|| "the time is over (--budget)".to_owned());
@@ -83,13 +83,13 @@ impl Allowance {
     }
 
     /// Describes the limit that has stopped the reading.
-    pub(crate) fn reached(&self) -> Option<&str> {
+    pub fn reached(&self) -> Option<&str> {
         self.reached.get().map(String::as_str)
     }
 
     /// Runs `read` in a thread, which is left behind if it does not end in time. If a limit makes it fail, the error
     /// has the exit code of an unknown verdict.
-    pub(crate) fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Self) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
@@ -111,7 +111,7 @@ impl Allowance {
     }
 
     /// Returns an input that fails once a limit is reached.
-    pub(crate) fn limit<R: BufRead>(&self, input: R) -> Limited<R> {
+    pub fn limit<R: BufRead>(&self, input: R) -> Limited<R> {
         Limited {
             input,
             allowance: self.clone(),
@@ -120,7 +120,7 @@ impl Allowance {
     }
 }
 
-pub(crate) struct Limited<R> {
+pub struct Limited<R> {
     input: R,
     allowance: Allowance,
     unchecked: usize,

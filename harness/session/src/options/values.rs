@@ -1,25 +1,24 @@
 //! Parsers for the values of flags that several commands share.
 
 use clap::builder::{PossibleValuesParser, RangedI64ValueParser, TypedValueParser};
-pub(crate) use tribunal_simulator::testing::seeds::seconds;
 
 /// The limits of counts. Each client and each job of an audit is a process.
-pub(crate) const JOBS_MAX: i64 = 1_024;
-pub(crate) const RATE_MAX: u32 = 10_000_000;
+pub const JOBS_MAX: i64 = 1_024;
+pub const RATE_MAX: u32 = 10_000_000;
 
-pub(crate) fn job_count() -> RangedI64ValueParser<u16> {
+pub fn job_count() -> RangedI64ValueParser<u16> {
     clap::value_parser!(u16).range(1..=JOBS_MAX)
 }
 
 /// The value of a flag that turns something on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum OnOff {
+pub enum OnOff {
     On,
     Off,
 }
 
 /// Returns a parser for values that have these names.
-pub(crate) fn named<T: Copy + Send + Sync + 'static, const N: usize>(
+pub fn named<T: Copy + Send + Sync + 'static, const N: usize>(
     values: [(&'static str, T); N],
 ) -> impl TypedValueParser<Value = T> {
     PossibleValuesParser::new(values.map(|(name, _)| name)).try_map(move |name: String| {
@@ -29,7 +28,7 @@ pub(crate) fn named<T: Copy + Send + Sync + 'static, const N: usize>(
 }
 
 /// Parses a number of operations per second, which may be a fraction.
-pub(crate) fn rate(text: &str) -> Result<f64, String> {
+pub fn rate(text: &str) -> Result<f64, String> {
     let rate = text.parse().ok();
     let rate = rate.filter(|rate| (1e-3..=f64::from(RATE_MAX)).contains(rate));
     rate.ok_or_else(|| format!("expected a number from 0.001 to {RATE_MAX}"))

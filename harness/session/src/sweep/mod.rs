@@ -1,4 +1,4 @@
-//! A test on the command line: has the engine run it, and prints and stores the report.
+//! Has the engine run the seeds of a test, and prints and stores the report.
 
 mod next;
 mod observer;
@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tribunal_audit::world::versions;
 use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::driver::{Found, Results, Subtotal, Test};
 use tribunal_engine::investigate::regression::State;
@@ -21,6 +20,7 @@ use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
 use tribunal_report::event::{Event, EventLog, SCHEMA};
+use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::{Ending, RunFolder, write_history, write_trace};
 use tribunal_report::pages::html;
@@ -28,23 +28,21 @@ use tribunal_report::progress::note;
 use tribunal_report::terminal::{self, Detail};
 use tribunal_report::{Fact, Report, assertions, json, summary};
 
-use crate::cli::interrupt::INTERRUPTED;
-use crate::cli::plan::answer::OUT_DIR;
-use crate::cli::plan::command_line::CommandLine;
-use crate::cli::report::publish::{JsonOutput, publish, show};
-use crate::cli::{
-    AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, interrupt, interrupted,
-};
+use crate::invocation::CommandLine;
+use crate::options::{MessageFormat, OUT_DIR, SeedOptions, VerdictOptions};
+use crate::publish::{JsonOutput, publish, show};
+use crate::{Invocation, interrupt};
 use next::{can_help, next_flags, with_longer_runs};
 use observer::{Observer, Seen};
-pub(crate) use regressions::Regressions;
+
+pub use regressions::Regressions;
 
 /// The subfolder of a run folder for runs that have no trace. It has a folder for each seed.
-pub(crate) const RUNS: &str = "live";
+pub const RUNS: &str = "live";
 
 /// A command that sweeps subjects over seeds.
-pub(crate) struct SweepCommand<'a> {
-    answer: &'a AnswerArgs,
+pub struct Session<'a> {
+    answer: &'a VerdictOptions,
     command: &'a CommandLine,
     name: String,
     folder: RunFolder,
@@ -55,30 +53,40 @@ pub(crate) struct SweepCommand<'a> {
     corpus: Option<PathBuf>,
     regressions: Regressions,
     /// Further lines for the report.
-    pub(crate) facts: Vec<Fact>,
+    pub facts: Vec<Fact>,
     /// The text of the subject file, for the page.
-    pub(crate) subject_file: Option<String>,
+    pub subject_file: Option<String>,
+    pub programs: Option<Programs>,
 }
 
-impl<'a> SweepCommand<'a> {
+/// Measures the real programs of an audit, for its report.
+#[derive(Clone, Copy)]
+pub struct Programs {
+    /// Lists the name and the version of each program that a recorded run has started.
+    pub versions: fn(&Path) -> Vec<(String, String)>,
+    /// Lists the processor time of each part of the audit so far.
+    pub cpu_times: fn() -> Vec<(&'static str, Duration)>,
+}
+
+impl<'a> Session<'a> {
     /// Creates the run folder, and records that the command has started. Its failures are kept under the name `test`.
-    pub(crate) fn begin(
-        answer: &'a AnswerArgs,
+    pub fn begin(
+        answer: &'a VerdictOptions,
         name: String,
         test: &str,
-        resolved: &'a Resolved,
+        invocation: &'a Invocation,
     ) -> anyhow::Result<Self> {
         let regressions = Regressions::read(answer, Path::new(""), test)?;
-        Self::begin_in(None, answer, name, regressions, resolved)
+        Self::begin_in(None, answer, name, regressions, invocation)
     }
 
     /// Records that the command has started, in the given run folder or in a new one.
-    pub(crate) fn begin_in(
+    pub fn begin_in(
         directory: Option<PathBuf>,
-        answer: &'a AnswerArgs,
+        answer: &'a VerdictOptions,
         name: String,
         regressions: Regressions,
-        resolved: &'a Resolved,
+        invocation: &'a Invocation,
     ) -> anyhow::Result<Self> {
         interrupt::listen()?;
         let out = &answer.report.out;
@@ -89,9 +97,14 @@ impl<'a> SweepCommand<'a> {
                 .then(|| new_directory(out, &name))?
         });
         let directory = directory.map_or_else(|| run_directory(out, &name), Ok)?;
-        let folder = RunFolder::at(out, directory, &resolved.arguments, json!(resolved.flags));
+        let folder = RunFolder::at(
+            out,
+            directory,
+            &invocation.arguments,
+            json!(invocation.flags),
+        );
         if answer.report.verbose {
-            for (flag, set) in &resolved.flags {
+            for (flag, set) in &invocation.flags {
                 note(&format!("{flag:<20} {:<24} {}", set.value, set.origin));
             }
         }
@@ -107,7 +120,7 @@ impl<'a> SweepCommand<'a> {
         });
         Ok(Self {
             answer,
-            command: &resolved.command,
+            command: &invocation.command,
             name,
             folder,
             events: RefCell::new(events),
@@ -116,29 +129,30 @@ impl<'a> SweepCommand<'a> {
             regressions,
             facts: Vec::new(),
             subject_file: None,
+            programs: None,
         })
     }
 
     /// Adds the duration of a run that was made before the sweep.
-    pub(crate) fn add_time(&mut self, time: Duration) {
+    pub fn add_time(&mut self, time: Duration) {
         self.earlier += time;
     }
 
     /// Sets the file in which a search saves what it has learned.
-    pub(crate) fn save_corpus(&mut self, path: Option<PathBuf>) {
+    pub fn save_corpus(&mut self, path: Option<PathBuf>) {
         self.corpus = path;
     }
 
-    pub(crate) fn directory(&self) -> &Path {
+    pub fn directory(&self) -> &Path {
         self.folder.path()
     }
 
     /// Runs the seeds with each subject, and reports the result. `what` describes the runs.
-    pub(crate) fn run(
+    pub fn run(
         self,
         subjects: &[&dyn Subject],
         what: &str,
-        seeds: &SeedArgs,
+        seeds: &SeedOptions,
         options: &Options,
     ) -> anyhow::Result<Exit> {
         let test = Test {
@@ -166,7 +180,7 @@ impl<'a> SweepCommand<'a> {
         self,
         subjects: &[&dyn Subject],
         what: &str,
-        (seeds, options): (&SeedArgs, &Options),
+        (seeds, options): (&SeedOptions, &Options),
         results: &Results,
         seen: Seen,
     ) -> Exit {
@@ -195,7 +209,9 @@ impl<'a> SweepCommand<'a> {
         report.facts.extend(self.facts.iter().cloned());
         // The first run of an audit in real time may have been tried in a world.
         if subjects[0].repeat().is_possible() {
-            report.statistics.extend(cpu_shares());
+            report
+                .statistics
+                .extend(self.programs.and_then(|it| cpu_shares(&(it.cpu_times)())));
         }
 
         if first.is_none() && results.has_swept && can_help(self.command, subjects[0], conclusion) {
@@ -221,7 +237,11 @@ impl<'a> SweepCommand<'a> {
             verdict: &json_of(results, what, &report, &findings),
             extra: html::with_subject(
                 &seen.pictures(subjects, first, options.run_limit),
-                &recording.map(versions).unwrap_or_default(),
+                &self
+                    .programs
+                    .zip(recording)
+                    .map(|(it, folder)| (it.versions)(folder))
+                    .unwrap_or_default(),
                 self.subject_file.as_deref(),
             ),
             runs: conclusion.totals.runs,
@@ -244,7 +264,7 @@ impl<'a> SweepCommand<'a> {
         subject: &dyn Subject,
         results: &Results,
     ) -> (Explanation<'f>, Value) {
-        let (finding, is_test) = (&found.finding, tribunal_audit::embedded::host().is_some());
+        let (finding, is_test) = (&found.finding, self.command.test.is_some());
         let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
         let folder = self.folder.failure_path(&failure.id);
         let assertions = &results.conclusion.totals.evidence.assertions;
@@ -291,7 +311,7 @@ impl<'a> SweepCommand<'a> {
         if is_test {
             // These commands need the test's own code.
             failure.more_links.clear();
-            tribunal_simulator::testing::drop_long_table(&mut failure, finding);
+            failure.drop_long_table(finding);
         }
         let text = terminal::plain_failure(&failure, Detail::Verbose);
         self.events.borrow_mut().emit(&Event::Failure {
@@ -373,7 +393,7 @@ fn report_of<'f>(
 }
 
 /// Says that a failure has ended the test before it had made its `--runs`.
-fn early_stop(seeds: &SeedArgs, options: &Options, conclusion: &Conclusion) -> Option<Fact> {
+fn early_stop(seeds: &SeedOptions, options: &Options, conclusion: &Conclusion) -> Option<Fact> {
     let requested = seeds.runs?;
     let done = conclusion.totals.runs;
     if conclusion.finish != Finish::Found || conclusion.totals.failing() == 0 || done >= requested {
@@ -388,8 +408,7 @@ fn early_stop(seeds: &SeedArgs, options: &Options, conclusion: &Conclusion) -> O
 }
 
 /// Says where the processor time of an audit in virtual time has gone.
-fn cpu_shares() -> Option<Fact> {
-    let parts = tribunal_audit::world::cpu_times();
+fn cpu_shares(parts: &[(&str, Duration)]) -> Option<Fact> {
     let total: Duration = parts.iter().map(|(_, time)| time).sum();
     if total.is_zero() {
         return None;

@@ -8,26 +8,26 @@ use tribunal_engine::investigate::regression::{Regression, file};
 use tribunal_report::directory::write_text;
 use tribunal_report::exit::Failure;
 
-use super::recording::REGRESSION_FILE;
+use super::REGRESSION_FILE;
 
 /// The file in a failure's folder with the path of the regression file that its test reads.
 const DESTINATION_FILE: &str = "regression-path.txt";
 
 /// The file in the folder of a kept failure's run with its entry, once the faults that it needs are known.
-pub(crate) const REFINED_FILE: &str = "regression-refined.txt";
+pub const REFINED_FILE: &str = "regression-refined.txt";
 
 /// The subfolder of a replay's failure with the entry of the run that was replayed.
-pub(crate) const REPLAYED: &str = "replayed";
+pub const REPLAYED: &str = "replayed";
 
 /// A failure that can be kept: its entry, and the file to which that belongs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Keepable {
-    pub(crate) entry: String,
-    pub(crate) destination: String,
+pub struct Keepable {
+    pub entry: String,
+    pub destination: String,
 }
 
 impl Keepable {
-    pub(crate) fn read(folder: &Path) -> Option<Self> {
+    pub fn read(folder: &Path) -> Option<Self> {
         let read = |name| fs::read_to_string(folder.join(name)).ok();
         Some(Self {
             entry: read(REGRESSION_FILE)?,
@@ -35,7 +35,7 @@ impl Keepable {
         })
     }
 
-    pub(crate) fn write(&self, folder: &Path) -> Result<(), Failure> {
+    pub fn write(&self, folder: &Path) -> Result<(), Failure> {
         fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
         write_text(&folder.join(REGRESSION_FILE), &self.entry)?;
         write_text(&folder.join(DESTINATION_FILE), &self.destination)
@@ -43,7 +43,7 @@ impl Keepable {
 }
 
 /// Returns the folder from which the command of an entry finds its subject file: this one, or one above its `file`.
-pub(crate) fn folder_of(entry: &Regression, file: &Path) -> Option<PathBuf> {
+pub fn folder_of(entry: &Regression, file: &Path) -> Option<PathBuf> {
     let (words, file) = (
         shell_words::split(&entry.command).ok()?,
         absolute(file).ok()?,
@@ -56,7 +56,7 @@ pub(crate) fn folder_of(entry: &Regression, file: &Path) -> Option<PathBuf> {
 }
 
 /// Returns a word of a command without the folders of this machine, where the command can do without them.
-pub(crate) fn portable(word: &str) -> String {
+pub fn portable(word: &str) -> String {
     let (flag, value) = word.split_at(word.find("=/").map_or(0, |index| index + 1));
     let (path, here) = (
         Path::new(value),

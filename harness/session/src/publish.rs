@@ -22,37 +22,37 @@ use tribunal_report::progress::now;
 use tribunal_report::terminal::{Detail, plain, print, print_report};
 use tribunal_report::{Report, junit};
 
-use crate::cli::files::outputs;
-use crate::cli::plan::answer::{MessageFormat, ReportArgs};
-use crate::cli::plan::profile::Resolved;
+use crate::Invocation;
+use crate::files::outputs;
+use crate::options::{MessageFormat, ReportOptions};
 
 /// The run folder of a command, and the flags that say how to report.
-pub(crate) struct Publisher<'a> {
-    args: &'a ReportArgs,
+pub struct Publisher<'a> {
+    args: &'a ReportOptions,
     /// `None` if it cannot be created. That causes a warning, and the command goes on.
     folder: Option<RunFolder>,
     started: Instant,
     /// The failures so far, for `verdict.json`.
     findings: Vec<Value>,
     /// The number of runs, searches or files, for the list of `tribunal serve`.
-    pub(crate) runs: u64,
+    pub runs: u64,
     /// The JUnit test cases, if there should not be one for each property.
-    pub(crate) cases: Option<Vec<TestCase>>,
+    pub cases: Option<Vec<TestCase>>,
     /// Further parts of the page.
-    pub(crate) extra: Markup,
+    pub extra: Markup,
     /// The lines for `--message-format json`, if the command has its own. The default is the content of `verdict.json`.
-    pub(crate) json: Option<Vec<String>>,
+    pub json: Option<Vec<String>>,
     /// Further fields of the conclusion in `verdict.json`.
-    pub(crate) conclusion: Value,
+    pub conclusion: Value,
 }
 
 impl<'a> Publisher<'a> {
     /// Creates the run folder. If one of the command's inputs is in the latest run, that run stays the latest, so that
     /// `tribunal replay` and then `tribunal shrink` refer to the same failure.
-    pub(crate) fn begin(
-        args: &'a ReportArgs,
+    pub fn begin(
+        args: &'a ReportOptions,
         name: &str,
-        resolved: &Resolved,
+        invocation: &Invocation,
         inputs: &[PathBuf],
     ) -> Self {
         let latest = fs::canonicalize(args.out.join("latest"));
@@ -66,7 +66,12 @@ impl<'a> Publisher<'a> {
             if !keeps_latest {
                 link_latest(&args.out, &path);
             }
-            RunFolder::at(&args.out, path, &resolved.arguments, json!(resolved.flags))
+            RunFolder::at(
+                &args.out,
+                path,
+                &invocation.arguments,
+                json!(invocation.flags),
+            )
         });
         Self {
             args,
@@ -82,13 +87,13 @@ impl<'a> Publisher<'a> {
     }
 
     /// Returns the run folder.
-    pub(crate) fn path(&self) -> Option<&Path> {
+    pub fn path(&self) -> Option<&Path> {
         self.folder.as_ref().map(RunFolder::path)
     }
 
     /// Lists a failure in `verdict.json`, and creates its folder with a `replay.sh`. The caller must store there what
     /// `tribunal replay` needs.
-    pub(crate) fn add_failure(&mut self, failure: &Explanation<'_>) -> Option<PathBuf> {
+    pub fn add_failure(&mut self, failure: &Explanation<'_>) -> Option<PathBuf> {
         self.findings.push(json!({
             "fingerprint": failure.id,
             "violated": failure.property,
@@ -104,7 +109,7 @@ impl<'a> Publisher<'a> {
     }
 
     /// Writes the text and the pictures of a failure that was added, and these recordings of it.
-    pub(crate) fn write_failure(
+    pub fn write_failure(
         &self,
         failure: &mut Explanation<'_>,
         history: Option<&History>,
@@ -116,13 +121,13 @@ impl<'a> Publisher<'a> {
     }
 
     /// Adds a failure that has a trace, and writes all its files.
-    pub(crate) fn store_trace(&mut self, failure: &mut Explanation<'_>, trace: &Trace) {
+    pub fn store_trace(&mut self, failure: &mut Explanation<'_>, trace: &Trace) {
         self.add_failure(failure);
         self.write_failure(failure, Some(failure.history), Some(trace));
     }
 
     /// Stores and prints the report. Returns the exit code, after `--expect` and `--fail-on`.
-    pub(crate) fn finish(self, mut report: Report<'_>, exit: Exit) -> Exit {
+    pub fn finish(self, mut report: Report<'_>, exit: Exit) -> Exit {
         // Only the report's status can make a command pass.
         let exit = if exit == Exit::Valid {
             report.status.into()
@@ -136,7 +141,7 @@ impl<'a> Publisher<'a> {
     }
 
     /// Completes the report and stores it with this exit code. Prints it only if JSON is wanted.
-    pub(crate) fn store(self, report: &mut Report<'_>, exit: Exit) {
+    pub fn store(self, report: &mut Report<'_>, exit: Exit) {
         if exit == Exit::Interrupted {
             report.mark_interrupted();
         }
@@ -179,7 +184,7 @@ impl<'a> Publisher<'a> {
 }
 
 /// The output of a command with `--message-format json`.
-pub(crate) enum JsonOutput {
+pub enum JsonOutput {
     /// The event stream of a sweep, which still lacks its last event.
     Events(EventLog),
     /// Lines that are printed at the end.
@@ -188,8 +193,8 @@ pub(crate) enum JsonOutput {
 
 /// Writes a result to the run folder and to `--junit`, and ends the JSON output. Adds the outcome of `--expect` and the
 /// link to the page to the report, which is then ready for [`show`].
-pub(crate) fn publish(
-    args: &ReportArgs,
+pub fn publish(
+    args: &ReportOptions,
     folder: Option<RunFolder>,
     report: &mut Report<'_>,
     ending: &Ending<'_>,
@@ -230,7 +235,7 @@ pub(crate) fn publish(
 }
 
 /// Prints a report, unless JSON is wanted.
-pub(crate) fn show(args: &ReportArgs, report: &Report<'_>) {
+pub fn show(args: &ReportOptions, report: &Report<'_>) {
     if args.message_format == MessageFormat::Human {
         print_report(report, args.detail());
     }
@@ -238,7 +243,7 @@ pub(crate) fn show(args: &ReportArgs, report: &Report<'_>) {
 
 /// Returns the JUnit test case for one of several things that a command checks. It passes if its own exit code would be
 /// 0.
-pub(crate) fn test_case(args: &ReportArgs, name: &str, report: &Report<'_>) -> TestCase {
+pub fn test_case(args: &ReportOptions, name: &str, report: &Report<'_>) -> TestCase {
     let verdict = match report.status.answer() {
         verdict if args.exit_code(verdict.into()) == Exit::Valid => Answer::Valid,
         Answer::Unknown => Answer::Unknown,

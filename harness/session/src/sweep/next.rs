@@ -3,13 +3,13 @@
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Doubt};
 use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::plan::workload::ANY;
 use tribunal_engine::search::guide::Searched;
 use tribunal_engine::search::sweep::Options;
 use tribunal_engine::subject::Subject;
 
-use crate::cli::SeedArgs;
-use crate::cli::plan::command_line::CommandLine;
-use crate::cli::plan::simulation::ANY;
+use crate::invocation::CommandLine;
+use crate::options::SeedOptions;
 
 const TIME_LIMIT: &str = "time-limit";
 const MAX_EVENTS: &str = "max-events";
@@ -64,7 +64,7 @@ pub(super) fn with_longer_runs(
 /// Returns the flags that continue a sweep without failures. A search gets ten times as long.
 pub(super) fn next_flags(
     subjects: &[&dyn Subject],
-    (seeds, options): (&SeedArgs, &Options),
+    (seeds, options): (&SeedOptions, &Options),
     searched: Option<&Searched>,
     conclusion: &Conclusion,
 ) -> Vec<(&'static str, String)> {

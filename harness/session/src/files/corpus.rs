@@ -7,11 +7,10 @@ use std::path::Path;
 use tribunal_engine::search::guide::{CORPUS_VERSION, Corpus};
 use tribunal_histories::file;
 use tribunal_report::directory::refuse_newer;
-
-use crate::cli::Failure;
+use tribunal_report::exit::Failure;
 
 /// Reads a corpus. It is empty if the file does not exist.
-pub(crate) fn read(path: &Path) -> Result<Corpus, Failure> {
+pub fn read(path: &Path) -> Result<Corpus, Failure> {
     refuse_newer::<CORPUS_VERSION>(path)?;
 
     let bytes = match fs::read(path) {
@@ -26,7 +25,7 @@ pub(crate) fn read(path: &Path) -> Result<Corpus, Failure> {
     })
 }
 
-pub(crate) fn write(path: &Path, corpus: &Corpus) -> Result<(), Failure> {
+pub fn write(path: &Path, corpus: &Corpus) -> Result<(), Failure> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
     }
@@ -45,7 +44,7 @@ mod tests {
     #[test]
     fn each_version_is_read_whole() {
         for version in [1, 2] {
-            let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/corpora");
+            let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/stored/corpora");
             let path = samples.join(format!("{version}.json"));
             let stored: Json = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
 
