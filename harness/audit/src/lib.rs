@@ -37,6 +37,7 @@ pub mod ending;
 pub mod events;
 pub mod interference;
 pub mod load;
+pub mod log_check;
 mod neighbours;
 mod node_files;
 pub mod output;
@@ -52,7 +53,6 @@ mod time;
 pub mod timeline;
 pub mod world;
 
-pub use config::events::log_patterns;
 pub use ending::Availability;
 pub use events::{quote_line, stored as stored_logs};
 pub use time::Time;

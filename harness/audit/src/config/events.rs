@@ -92,7 +92,7 @@ impl EventsTable {
 }
 
 /// Reads the patterns for stored logs from a TOML file, or from the built-in subject with this name.
-pub fn log_patterns(path: &Path, protocol: Protocol) -> Result<LogPatterns, String> {
+pub(crate) fn log_patterns(path: &Path, protocol: Protocol) -> Result<LogPatterns, String> {
     let text = match path.to_str().and_then(built_in::patterns) {
         // A file called `etcd` is probably the server.
         Some(text) => text.to_owned(),

@@ -1,6 +1,5 @@
 //! The files and run folders that commands share.
 
 pub(crate) mod clean;
-pub(crate) mod histories;
 pub(crate) mod recording;
 pub(crate) mod traces;

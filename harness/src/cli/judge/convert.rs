@@ -2,6 +2,9 @@
 
 use std::path::PathBuf;
 
+use tribunal_check::files::{self, HistoryOutput, Torn, format_of_name};
+use tribunal_check::options::{ORDERS, PROCESS_REUSES};
+use tribunal_check::{out_of_order, require_one_verdict};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::format::{CannotWrite, Column, Hints, Reading};
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse, Value};
@@ -10,9 +13,6 @@ use tribunal_report::progress::note;
 use tribunal_session::input::allowance::Allowance;
 use tribunal_session::options::values::named;
 
-use super::check::options::{ORDERS, PROCESS_REUSES};
-use super::check::{out_of_order, require_one_verdict};
-use crate::cli::files::histories::{self, HistoryOutput, Torn, format_of_name};
 use crate::cli::plan::help::{Help, WithHelp};
 
 const HELP: Help = Help {
@@ -87,7 +87,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         initial: Some(Value::Nil),
         ..Hints::default()
     };
-    let (reading, alternatives) = histories::load(
+    let (reading, alternatives) = files::load(
         &args.input,
         args.format,
         options,

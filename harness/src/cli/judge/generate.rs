@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use tribunal_check::files::HistoryOutput;
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::util::parse::seed;
@@ -14,7 +15,6 @@ use tribunal_report::progress::{Progress, note};
 use tribunal_session::interrupt;
 use tribunal_session::options::values::named;
 
-use crate::cli::files::histories::HistoryOutput;
 use crate::cli::plan::help::{Help, WithHelp};
 
 const HELP: Help = Help {

@@ -3,34 +3,20 @@
 //! Each file is loaded, checked and reported before the next one. An error in one file does not stop the others. The
 //! worst result decides the exit code.
 
-mod answers;
-mod checked;
 mod events;
-mod follow;
-mod guarded;
-mod json;
-mod meanings;
-mod objects;
-pub(crate) mod options;
-mod outcome;
-mod readings;
-mod report;
+mod flags;
 mod stored;
-mod texts;
-mod timeline;
 
-use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 use std::path::Path;
 
 use maud::html;
-use tribunal_checkers::{Answer, CheckerEntry};
+use tribunal_check::{Checked, Outcome, Span, json, report, worst};
+use tribunal_checkers::Answer;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_histories::file::{self, Draft};
 use tribunal_histories::protocol_events::Protocol;
-use tribunal_histories::{EqualTimes, History, Process};
 use tribunal_report::directory::kept;
-use tribunal_report::exit::{Exit, Failure, interrupted};
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::pages::picture::cycle::Cycles;
 use tribunal_report::pages::picture::{self, JudgedHistory};
 use tribunal_report::pages::{self};
@@ -43,14 +29,9 @@ use tribunal_session::options::{MessageFormat, ReportOptions};
 use tribunal_session::publish::{Publisher, show, test_case};
 
 use crate::cli::Resolved;
-use checked::{Checked, is_about_levels};
-use options::Initial;
-use outcome::Outcome;
 use stored::StoredCheck;
 
-pub(crate) use meanings::out_of_order;
-pub(crate) use options::Args;
-pub(crate) use readings::require_one_verdict;
+pub(crate) use flags::Args;
 
 /// The most events of a history that is drawn in the run folder. `--html` draws any.
 const DRAWN_EVENTS_MAX: usize = 4_000;
@@ -61,10 +42,9 @@ const DRAWN_FAILURES_MAX: usize = 10;
 /// Checks every file. Returns the worst result.
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let mut args = args.clone();
-    args.deciding_flags = StoredCheck::flags_in(resolved, &args);
+    let mut flags = StoredCheck::flags_in(resolved, &args);
     if args.model.parse::<Protocol>().is_ok() {
-        args.deciding_flags
-            .extend(events::deciding_flags(&args, resolved));
+        flags.extend(events::deciding_flags(&args, resolved));
     } else if let Some(flag) = events::FLAGS.iter().find(|flag| resolved.is_typed(flag)) {
         let why = format!(
             "--{flag} applies to protocol events; remove it, or use --model raft, paxos or zab"
@@ -72,6 +52,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         return Err(Failure::usage(why).into());
     }
 
+    args.set_deciding_flags(flags);
     check_all(&args, resolved)
 }
 
@@ -100,7 +81,8 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         return events::run(protocol, args, resolved);
     }
 
-    check_flags(args)?;
+    args.check_pictures()?;
+    args.validate()?;
     interrupt::listen()?;
     let mut publisher = Publisher::begin(
         &args.report,
@@ -122,14 +104,8 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         let left = args
             .budget
             .map(|budget| budget.saturating_sub(started.elapsed()));
-        let outcome = if interrupted() {
-            Err(interrupt::failure())
-        } else if args.follow {
-            follow::judge(path, args)
-        } else {
-            checked::judge(path, args, &args.allowance(left))
-                .map(|checked| Outcome::Judged(Box::new(checked)))
-        };
+        let outcome = Outcome::of_file(path, args, left, args.report.quiet);
+
         let exit = outcome
             .as_ref()
             .map_or_else(|failure| failure.exit, Outcome::exit);
@@ -159,28 +135,6 @@ fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         report.add_fact("note", "each file was checked alone, but their times overlap; if they are the clients of one run, join them: `cat FILES | tribunal check -`");
     }
     Ok(checker.finish(report, &ended, !args.report.quiet))
-}
-
-/// The clients of a history, and the time that it covers.
-struct Span {
-    clients: BTreeSet<Process>,
-    times: RangeInclusive<u64>,
-}
-
-impl Span {
-    fn of(history: &History) -> Option<Self> {
-        let events = history.events();
-        Some(Self {
-            times: events.first()?.time_ns()?..=events.last()?.time_ns()?,
-            clients: history.operations().map(|it| it.process).collect(),
-        })
-    }
-
-    fn may_share_run(&self, other: &Self) -> bool {
-        let overlaps =
-            self.times.contains(other.times.start()) || other.times.contains(self.times.start());
-        overlaps && (self.clients.is_disjoint(&other.clients) || self.clients.len() == 1)
-    }
 }
 
 /// Reports on the files of a check.
@@ -292,11 +246,9 @@ impl Checker<'_> {
     /// Stores the report of the whole command, prints it if `is_shown`, and returns the exit code.
     fn finish(self, mut report: Report<'_>, ended: &[(&Path, Exit)], is_shown: bool) -> Exit {
         let args = self.args;
-        let worst = ended
-            .iter()
-            .map(|(_, exit)| *exit)
-            .max_by_key(|exit| severity(*exit));
-        let exit = args.report.exit_code(worst.unwrap_or(Exit::NothingRan));
+        let exit = args
+            .report
+            .exit_code(worst(ended.iter().map(|(_, exit)| *exit)));
 
         report.title = format!("check.{}", args.model);
         self.publisher.store(&mut report, exit);
@@ -308,45 +260,6 @@ impl Checker<'_> {
             print(&json::summary(ended, exit));
         }
         exit
-    }
-}
-
-/// Rejects combinations of flags that make no sense.
-fn check_flags(args: &Args) -> Result<(), Failure> {
-    let about_one = [
-        ("--follow", args.follow),
-        ("--html", args.html.is_some()),
-        ("--cycle", args.cycle.is_some()),
-    ];
-    let about_one = about_one.iter().find(|(_, is_given)| *is_given);
-    let why = if let Some((flag, _)) = about_one.filter(|_| args.files.len() > 1) {
-        format!("{flag} works with only one file; name only one")
-    } else if args.follow && args.equal_times == EqualTimes::Concurrent {
-        "--equal-times concurrent needs the whole history; remove --follow".to_owned()
-    } else if args.follow && args.initial == Some(Initial::FirstRead) {
-        "--initial first-read needs the whole history; remove --follow".to_owned()
-    } else if is_about_levels(args)
-        && !CheckerEntry::named(&args.model).is_some_and(CheckerEntry::has_levels)
-    {
-        let model = &args.model;
-        format!(
-            "model {model} has no isolation levels; use --level and --order only with transactions, register, cas-register and kv"
-        )
-    } else {
-        return Ok(());
-    };
-    Err(Failure::usage(why))
-}
-
-/// Ranks exit codes, with the worst last. A counterexample counts whatever happened to other files. A file that could
-/// not be judged is worse than one whose verdict is unknown.
-fn severity(exit: Exit) -> u8 {
-    match exit {
-        Exit::Valid => 0,
-        Exit::Unknown => 1,
-        Exit::Invalid => 3,
-        Exit::Interrupted => 4,
-        _ => 2,
     }
 }
 

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args as _, Command, FromArgMatches};
 use serde::{Deserialize, Serialize};
+use tribunal_check::files::text_beside;
 use tribunal_engine::util::command::{program, quoted};
 use tribunal_engine::util::renamed;
 use tribunal_report::directory::write_json;
@@ -19,9 +20,8 @@ use tribunal_report::exit::Failure;
 use tribunal_session::files::read_json;
 use tribunal_session::input::plain_name;
 
-use super::options::Args;
+use super::Args;
 use crate::cli::Resolved;
-use crate::cli::files::histories::text_beside;
 use crate::cli::files::recording::CHECK_FILE;
 
 /// The largest file that is copied. A larger one is referred to by its path.
@@ -174,7 +174,7 @@ impl StoredCheck {
         let mut args = matches
             .and_then(|matches| Args::from_arg_matches(&matches))
             .map_err(|_| damaged())?;
-        args.deciding_flags = command[1..].to_vec();
+        args.set_deciding_flags(command[1..].to_vec());
         Ok(args)
     }
 }

@@ -20,7 +20,7 @@ const BUFFER_BYTES: usize = 256 << 10;
 
 /// The fate of a native history whose writer died in mid-write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Torn {
+pub enum Torn {
     /// Check the complete lines
     Allow,
     /// Reject the file
@@ -28,7 +28,7 @@ pub(crate) enum Torn {
 }
 
 /// Loads a history from a file, or from standard input for `-`, without the lines that match `skipped`.
-pub(crate) fn load(
+pub fn load(
     path: &Path,
     from: Option<Format>,
     options: BuildOptions,
@@ -139,7 +139,7 @@ fn add_final_polls(path: &Path, loaded: &mut Loaded, options: BuildOptions) -> R
 }
 
 /// Returns the `history.txt` of the test whose `history.edn` a path stands for.
-pub(crate) fn text_beside(path: &Path) -> Option<PathBuf> {
+pub fn text_beside(path: &Path) -> Option<PathBuf> {
     let is_of_test = BESIDE
         .iter()
         .chain(&HISTORIES[..1])
@@ -243,20 +243,20 @@ fn reports_of_clients(folder: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Returns the format that a file's name suggests.
-pub(crate) fn format_of_name(path: &Path) -> Option<Format> {
+pub fn format_of_name(path: &Path) -> Option<Format> {
     Format::of_extension(path.extension()?.to_str()?)
 }
 
-pub(crate) struct HistoryOutput {
+pub struct HistoryOutput {
     /// The file, or `None` for standard output.
-    pub(crate) file: Option<PathBuf>,
-    pub(crate) format: Format,
+    pub file: Option<PathBuf>,
+    pub format: Format,
 }
 
 impl HistoryOutput {
     /// Returns an output to a file, or to standard output for `-`. If no format is given, the file's name decides, and
     /// the default is JSON Lines.
-    pub(crate) fn new(path: &Path, format: Option<Format>) -> Self {
+    pub fn new(path: &Path, format: Option<Format>) -> Self {
         let named = format_of_name(path).filter(|format| format.is_written());
         Self {
             file: (path.as_os_str() != "-").then(|| path.to_owned()),
@@ -266,7 +266,7 @@ impl HistoryOutput {
 
     /// Passes a writer to `write`, and completes the output. `origin` is the format that defines the meaning of the
     /// values.
-    pub(crate) fn write(
+    pub fn write(
         &self,
         origin: Format,
         write: impl FnOnce(&mut dyn EventWriter) -> io::Result<()>,

@@ -8,7 +8,7 @@ use tribunal_histories::format::{DiscardedAnswer, Hints, Mapping};
 use tribunal_histories::{Format, History, Loaded};
 use tribunal_report::exit::Failure;
 
-use super::options::Args;
+use super::options::Options;
 
 /// The most messages whose meanings are tried one by one.
 const SINGLY_MAX: usize = 8;
@@ -42,7 +42,7 @@ pub(super) struct Doubts<'a> {
     pub(super) loaded: &'a Loaded,
     pub(super) mapping: &'a Mapping,
     pub(super) request: &'a CheckRequest,
-    pub(super) args: &'a Args,
+    pub(super) options: &'a Options,
     pub(super) stop: &'a dyn Fn() -> bool,
 }
 
@@ -96,7 +96,7 @@ impl Doubts<'_> {
     fn try_errors(&self, as_read: Answer) -> Result<Answer, Failure> {
         let mut all = self.loaded.history.discarded_answers(self.mapping);
         all.retain(|it| it.is_explicit || !self.loaded.origin.is_from_jepsen());
-        all.retain(|it| !(it.is_failed_cas && self.args.is_chosen("failed-cas")));
+        all.retain(|it| !(it.is_failed_cas && self.options.has_failed_cas));
         if all.is_empty() {
             return Ok(Answer::Valid);
         }

@@ -12,13 +12,14 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use tribunal_audit::stored_logs::{Chronology, Lines, LogPatterns};
 use tribunal_histories::format::decode;
 use tribunal_histories::{Digest, Order};
 use tribunal_report::exit::Failure;
 use tribunal_report::progress::note;
 use tribunal_session::input::allowance::Allowance;
 use tribunal_session::input::{self, plain_name};
+
+use crate::stored_logs::{Chronology, Lines, LogPatterns};
 
 /// All files are open at once, and many systems allow 1,024.
 const FILES_MAX: usize = 1_000;

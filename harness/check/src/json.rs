@@ -12,7 +12,7 @@ use tribunal_report::sentences::outcome_name;
 
 use super::checked::{CheckStopped, Checked};
 use super::meanings::ChosenMeaning;
-use super::options::{Args, EQUAL_TIMES, FAILED_CAS, NIL_READS, PROCESS_REUSES, name_of};
+use super::options::{EQUAL_TIMES, FAILED_CAS, NIL_READS, Options, PROCESS_REUSES, name_of};
 use super::outcome::Outcome;
 use super::texts::TextForNumber;
 
@@ -115,10 +115,10 @@ struct ShownOperation {
     returned_time_ns: Option<u64>,
 }
 
-pub(super) fn file(path: &Path, outcome: &Result<Outcome, Failure>, args: &Args) -> String {
+pub fn file(path: &Path, outcome: &Result<Outcome, Failure>, options: &Options) -> String {
     let file = path.display().to_string();
     written(&match outcome {
-        Ok(Outcome::Judged(checked)) => JsonLine::Check(Box::new(judged(file, checked, args))),
+        Ok(Outcome::Judged(checked)) => JsonLine::Check(Box::new(judged(file, checked, options))),
         Ok(outcome @ Outcome::Followed(followed)) => JsonLine::Follow {
             version: VERSION,
             file,
@@ -145,7 +145,7 @@ pub(super) fn file(path: &Path, outcome: &Result<Outcome, Failure>, args: &Args)
     })
 }
 
-pub(super) fn summary(ended: &[(&Path, Exit)], worst: Exit) -> String {
+pub fn summary(ended: &[(&Path, Exit)], worst: Exit) -> String {
     let count = |wanted| ended.iter().filter(|(_, exit)| *exit == wanted).count();
     let [valid, invalid, unknown] = [Exit::Valid, Exit::Invalid, Exit::Unknown].map(count);
     written(&JsonLine::Summary {
@@ -163,7 +163,7 @@ fn written(line: &JsonLine<'_>) -> String {
     serde_json::to_string(line).expect("numbers and texts can be written")
 }
 
-fn judged<'a>(file: String, checked: &'a Checked, args: &Args) -> JudgedFile<'a> {
+fn judged<'a>(file: String, checked: &'a Checked, options: &Options) -> JudgedFile<'a> {
     let Checked {
         loaded,
         request,
@@ -186,15 +186,15 @@ fn judged<'a>(file: String, checked: &'a Checked, args: &Args) -> JudgedFile<'a>
         initial: request.initial(),
         nil_read: name_of(&NIL_READS, &semantics.nil_read),
         failed_cas: name_of(&FAILED_CAS, &semantics.failed_cas),
-        equal_times: name_of(&EQUAL_TIMES, &args.equal_times),
-        process_reuse: name_of(&PROCESS_REUSES, &args.process_reuse),
+        equal_times: name_of(&EQUAL_TIMES, &options.equal_times),
+        process_reuse: name_of(&PROCESS_REUSES, &options.process_reuse),
         meanings: &checked.meanings,
         states_max: request.limits.states_max,
         memory_bytes_max: request.limits.memory_bytes_max,
         history: loaded.history.statistics(),
         text_for_number: checked.text_for_number.as_ref(),
         columns: checked.mapping.0.iter().map(ToString::to_string).collect(),
-unread_fields: checked.unread_fields(args),
+unread_fields: checked.unread_fields(options),
         torn_line: loaded.truncated.map(|truncation| truncation.line),
         deciding_option: checked.deciding_option.as_ref().map(|deciding| json!({ "option": deciding.option, "value": deciding.value, "answer": deciding.answer.name() })),
         stopped_by: checked.stopped,

@@ -18,19 +18,19 @@ use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::now;
 use tribunal_session::input::allowance::Allowance;
 
+use super::files;
 use super::meanings::{self, ChosenMeaning};
-use super::options::{Args, Initial};
+use super::options::{Initial, Options};
 use super::texts::TextForNumber;
 use super::{answers, readings};
-use crate::cli::files::histories;
 
 /// A history with the request and the verdict.
-pub(super) struct Checked {
-    pub(super) loaded: Loaded,
+pub struct Checked {
+    pub loaded: Loaded,
     pub(super) mapping: Mapping,
-    pub(super) request: CheckRequest,
+    pub request: CheckRequest,
     pub(super) meanings: Vec<ChosenMeaning>,
-    pub(super) verdict: Verdict,
+    pub verdict: Verdict,
     /// The text that makes the history invalid because it stands for a number, if there is one.
     pub(super) text_for_number: Option<TextForNumber>,
     /// An option that would change the verdict, if there is one.
@@ -51,9 +51,9 @@ pub(super) enum CheckStopped {
 
 impl Checked {
     /// Returns the names of the events' fields that were not used.
-    pub(super) fn unread_fields(&self, args: &Args) -> Vec<String> {
+    pub(super) fn unread_fields(&self, options: &Options) -> Vec<String> {
         let entry = CheckerEntry::named(&self.request.checker);
-        let partition_by = args.partition_by.as_ref().map(ToString::to_string);
+        let partition_by = options.partition_by.as_ref().map(ToString::to_string);
         let is_read = |name: &str| {
             let by_checker = entry.is_some_and(|entry| entry.fields.contains(&name));
             by_checker || partition_by.as_deref() == Some(name)
@@ -68,32 +68,36 @@ impl Checked {
 }
 
 /// Judges a file in its preferred reading, and compares the others.
-fn judge_readings(path: &Path, args: &Args, allowance: &Allowance) -> Result<Checked, Failure> {
-    let options = BuildOptions {
-        process_reuse: args.process_reuse,
-        order: args.sort(),
+fn judge_readings(
+    path: &Path,
+    options: &Options,
+    allowance: &Allowance,
+) -> Result<Checked, Failure> {
+    let build_options = BuildOptions {
+        process_reuse: options.process_reuse,
+        order: options.sort(),
     };
-    let (file, format, torn) = (path.to_owned(), args.format, args.torn);
-    let (hints, skipped) = (readings::hints(args), args.skip_lines.clone());
+    let (file, format, torn) = (path.to_owned(), options.format, options.torn);
+    let (hints, skipped) = (readings::hints(options), options.skip_lines.clone());
     let (reading, alternatives, rivals) = allowance.run(move |allowance| {
-        let (reading, alternatives) = histories::load(
+        let (reading, alternatives) = files::load(
             &file,
             format,
-            options,
+            build_options,
             torn,
             (&hints, skipped.as_ref()),
             allowance,
         )?;
-        let rivals = Rivals::of(&reading, options, &hints);
+        let rivals = Rivals::of(&reading, build_options, &hints);
         Ok((reading, alternatives, rivals))
     })?;
     let stated = alternatives
         .initial()
-        .filter(|_| args.initial.is_none())
+        .filter(|_| options.initial.is_none())
         .map(|it| (it, reading.clone()));
 
     let is_over = || allowance.is_late();
-    let judge = |reading| judge_loaded(reading, args, allowance.time_left());
+    let judge = |reading| judge_loaded(reading, options, allowance.time_left());
     let mut checked = judge(reading)?;
     if let Some((initial, reading)) = stated {
         let has_keys = reading
@@ -105,12 +109,12 @@ fn judge_readings(path: &Path, args: &Args, allowance: &Allowance) -> Result<Che
             Value::Map(_) if has_keys => Initial::FirstRead,
             value => Initial::Value(value.clone()),
         };
-        let args = Args {
+        let options = Options {
             initial: Some(initial.clone()),
-            nil_read: args.nil_read.or(Some(NilRead::Absent)),
-            ..args.clone()
+            nil_read: options.nil_read.or(Some(NilRead::Absent)),
+            ..options.clone()
         };
-        let other = judge_loaded(reading, &args, allowance.time_left()).ok();
+        let other = judge_loaded(reading, &options, allowance.time_left()).ok();
         readings::compare_initial(
             checked.verdict.answer(),
             initial,
@@ -143,9 +147,13 @@ fn judge_readings(path: &Path, args: &Args, allowance: &Allowance) -> Result<Che
 }
 
 /// Judges a file.
-pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<Checked, Failure> {
-    let mut checked = judge_readings(path, args, allowance)?;
-    if let Some(verdict) = readings::doubt_blind_reads(&checked, args)? {
+pub(super) fn judge(
+    path: &Path,
+    options: &Options,
+    allowance: &Allowance,
+) -> Result<Checked, Failure> {
+    let mut checked = judge_readings(path, options, allowance)?;
+    if let Some(verdict) = readings::doubt_blind_reads(&checked, options)? {
         checked.verdict = verdict;
     } else if let Some(verdict) = readings::doubt_missing_values(&checked) {
         checked.verdict = verdict;
@@ -162,7 +170,7 @@ pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<C
             loaded: &checked.loaded,
             mapping: &checked.mapping,
             request: &checked.request,
-            args,
+            options,
             stop: &|| allowance.is_late(),
         };
         if let Some(why) = doubts.resolve(checked.verdict.answer())? {
@@ -175,31 +183,31 @@ pub(super) fn judge(path: &Path, args: &Args, allowance: &Allowance) -> Result<C
 /// Judges a history that was already loaded.
 pub(super) fn judge_loaded(
     Reading { loaded, mapping }: Reading,
-    args: &Args,
+    options: &Options,
     time_limit: Option<Duration>,
 ) -> Result<Checked, Failure> {
-    let loaded = with_empty_texts(renamed(loaded, args)?, args);
-    let tuples = match args.partition_by {
+    let loaded = with_empty_texts(renamed(loaded, options)?, options);
+    let tuples = match options.partition_by {
         Some(_) => 0,
         None => loaded.history.tuples(),
     };
 
-    let by = args.partition_by.clone().unwrap_or(match tuples {
+    let by = options.partition_by.clone().unwrap_or(match tuples {
         0 => PartitionBy::Key,
         _ => PartitionBy::Tuple,
     });
 
     let at_equal_times = loaded.history.equal_times();
-    let loaded = partitioned(loaded, &by)?.with_equal_times(args.equal_times);
-    let request = request(args, loaded.origin, loaded.history.len());
-    let loaded = with_initial_reads(loaded, args, &request)?;
+    let loaded = partitioned(loaded, &by)?.with_equal_times(options.equal_times);
+    let request = request(options, loaded.origin, loaded.history.len());
+    let loaded = with_initial_reads(loaded, options, &request)?;
     let stopped = Cell::new(None);
     let memory_bytes_max = CheckerEntry::named(&request.checker)
         .filter(|entry| !entry.is_linearizability)
         .map(|_| request.limits.memory_bytes_max);
     let stop = stop(time_limit, memory_bytes_max, &stopped);
     let verdict = check_history(&loaded.history, &request, &stop).map_err(|error| {
-        let why = with_line(&error, &loaded, args);
+        let why = with_line(&error, &loaded, options);
         Failure::usage(if mapping.0.is_empty() {
             why
         } else {
@@ -213,7 +221,7 @@ pub(super) fn judge_loaded(
     // If only the search for a smaller core was stopped, the verdict is still complete.
     let stopped = stopped.get();
     Ok(Checked {
-        meanings: meanings::of(&loaded, &request, args, (tuples, at_equal_times)),
+        meanings: meanings::of(&loaded, &request, options, (tuples, at_equal_times)),
         stopped: stopped.filter(|_| verdict.answer() == Answer::Unknown),
         loaded,
         mapping,
@@ -226,8 +234,8 @@ pub(super) fn judge_loaded(
 }
 
 /// Returns the history with the operations renamed as requested.
-fn renamed(loaded: Loaded, args: &Args) -> Result<Loaded, Failure> {
-    let Some(names) = &args.rename else {
+fn renamed(loaded: Loaded, options: &Options) -> Result<Loaded, Failure> {
+    let Some(names) = &options.rename else {
         return Ok(loaded);
     };
     let had = loaded.history.functions().join(", ");
@@ -240,13 +248,13 @@ fn renamed(loaded: Loaded, args: &Args) -> Result<Loaded, Failure> {
 }
 
 /// Undoes what `convert` has assumed about records of whole operations, if keys begin as `""`: it wrote that as nil.
-fn with_empty_texts(loaded: Loaded, args: &Args) -> Loaded {
+fn with_empty_texts(loaded: Loaded, options: &Options) -> Loaded {
     let empty = Value::text("");
     let is_converted = loaded.format != loaded.origin
         && matches!(loaded.origin, Format::Operations | Format::Table);
     if !is_converted
-        || args.nil_read.is_some()
-        || args.initial != Some(Initial::Value(empty.clone()))
+        || options.nil_read.is_some()
+        || options.initial != Some(Initial::Value(empty.clone()))
     {
         return loaded;
     }
@@ -269,16 +277,16 @@ fn with_empty_texts(loaded: Loaded, args: &Args) -> Loaded {
 /// If requested, returns the history with objects that begin with the values that their first reads returned.
 fn with_initial_reads(
     loaded: Loaded,
-    args: &Args,
+    options: &Options,
     request: &CheckRequest,
 ) -> Result<Loaded, Failure> {
-    if args.initial != Some(Initial::FirstRead) {
+    if options.initial != Some(Initial::FirstRead) {
         return Ok(loaded);
     }
     let Some((history, told_by)) = with_first_reads(&loaded.history, request) else {
         let why = format!(
             "--initial first-read only works with registers and kv; give {} an initial value as JSON",
-            args.model
+            options.model
         );
         return Err(Failure::usage(why));
     };
@@ -305,39 +313,35 @@ fn partitioned(loaded: Loaded, by: &PartitionBy) -> Result<Loaded, Failure> {
 }
 
 /// Returns the request for a file of this format with this many events.
-pub(super) fn request(args: &Args, format: Format, events: usize) -> CheckRequest {
+pub(super) fn request(options: &Options, format: Format, events: usize) -> CheckRequest {
     let limits = Limits::for_events(events);
     // An order that the user chose replaces the one in the level's name.
-    let isolation = is_about_levels(args).then(|| {
+    let isolation = options.is_about_levels().then(|| {
         let serializable = || RequiredLevels::from(Isolation::serializable(Precedence::None));
-        let levels = args.level.clone().unwrap_or_else(serializable);
-        match args.order {
+        let levels = options.level.clone().unwrap_or_else(serializable);
+        match options.order {
             Some(order) => levels.under(order),
             None => levels,
         }
     });
 
     let request = CheckRequest {
-        checker: args.model.clone(),
-        initial: match &args.initial {
+        checker: options.model.clone(),
+        initial: match &options.initial {
             Some(Initial::Value(value)) => Some(value.clone()),
             Some(Initial::FirstRead) | None => None,
         },
-        nil_read: args.nil_read,
-        failed_cas: args.failed_cas,
-        negative_balances: args.negative_balances,
+        nil_read: options.nil_read,
+        failed_cas: options.failed_cas,
+        negative_balances: options.negative_balances,
         isolation,
         untimed: false,
         limits: Limits {
-            states_max: args.max_states.unwrap_or(limits.states_max),
-            memory_bytes_max: args.max_memory,
+            states_max: options.max_states.unwrap_or(limits.states_max),
+            memory_bytes_max: options.max_memory,
         },
     };
     request.of_format(format)
-}
-
-pub(super) fn is_about_levels(args: &Args) -> bool {
-    args.level.is_some() || args.order.is_some()
 }
 
 /// Checks whether to stop because of Ctrl-C, the time limit or the memory limit, and records the reason. For checkers
@@ -367,7 +371,7 @@ fn stop(
 }
 
 /// Returns the error with the line of the file, which checkers do not know.
-fn with_line(error: &CheckError, loaded: &Loaded, args: &Args) -> String {
+fn with_line(error: &CheckError, loaded: &Loaded, options: &Options) -> String {
     let CheckError::Misfit {
         event,
         function,
@@ -390,7 +394,7 @@ fn with_line(error: &CheckError, loaded: &Loaded, args: &Args) -> String {
             .iter()
             .any(|shape| shape.names.contains(&&**function))
     };
-    let transactional = format!("txn-{}", args.model);
+    let transactional = format!("txn-{}", options.model);
     let mut models = tribunal_checkers::registry().iter().filter(has_it);
     match models.find(|entry| entry.name == transactional) {
         Some(entry) => format!("{line}{error}; did you mean `--model {}`?", entry.name),

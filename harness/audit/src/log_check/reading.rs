@@ -3,12 +3,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use tribunal_audit::quote_line;
-use tribunal_audit::stored_logs::{
-    Chronology, Layout, Line, LogPatterns, LogReader, Survey, UnclearNodes, reverse,
-    without_doubles,
-};
-use tribunal_checkers::Answer;
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::events::{
     EventChecker, EventCoverage, EventReader, SkippedCheck,
@@ -16,14 +10,17 @@ use tribunal_checkers::properties::events::{
 use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Order;
-use tribunal_histories::protocol_events::Protocol;
 use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::progress::Progress;
 use tribunal_session::input::allowance::Allowance;
 
+use super::LogCheck;
 use super::files::{Finder, Log, node_names, open};
-use crate::cli::judge::check::options::Args;
-use crate::cli::judge::check::readings::{Comparison, compare};
+use crate::quote_line;
+use crate::stored_logs::{
+    Chronology, Layout, Line, LogPatterns, LogReader, Survey, UnclearNodes, reverse,
+    without_doubles,
+};
 
 /// The most lines of a pipe that are held in memory for its survey.
 const PIPE_SURVEY_LINES_MAX: usize = 5_000_000;
@@ -32,9 +29,9 @@ const PIPE_SURVEY_LINES_MAX: usize = 5_000_000;
 const NAMED_MAX: usize = 9;
 
 /// The result of reading all logs.
-pub(super) struct Reading {
-    pub(super) monitor: Monitor,
-    pub(super) coverage: EventCoverage,
+pub struct Reading {
+    pub monitor: Monitor,
+    pub coverage: EventCoverage,
     /// Each log with its number of events.
     pub(super) logs: Vec<(Log, u64)>,
     /// The nodes that have reported a start, and nothing else.
@@ -46,7 +43,7 @@ pub(super) struct Reading {
 }
 
 impl Reading {
-    pub(super) fn files(&self) -> Vec<PathBuf> {
+    pub fn files(&self) -> Vec<PathBuf> {
         self.logs
             .iter()
             .flat_map(|(log, _)| log.parts.clone())
@@ -54,7 +51,7 @@ impl Reading {
     }
 
     /// Returns whether some node is named after its folder.
-    pub(super) fn has_folders(&self) -> bool {
+    pub fn has_folders(&self) -> bool {
         self.logs.iter().any(|(log, _)| log.path.is_dir())
     }
 
@@ -71,21 +68,17 @@ impl Reading {
     }
 }
 
-pub(super) fn read(
-    protocol: Protocol,
-    patterns: &LogPatterns,
-    args: &Args,
-    allowance: &Allowance,
-) -> Result<Reading, Failure> {
+pub(super) fn read(check: &LogCheck, allowance: &Allowance) -> Result<Reading, Failure> {
+    let (protocol, patterns) = (check.protocol, &check.patterns);
     let logs = Finder {
-        order: args.sort,
+        order: check.sort,
         patterns,
         allowance,
     }
-    .logs(&args.files)?;
+    .logs(&check.files)?;
     let context = Context {
         patterns,
-        args,
+        check,
         allowance,
     };
     let surveyed = logs.iter().map(|log| {
@@ -97,7 +90,7 @@ pub(super) fn read(
 
     let mut layouts = Vec::new();
     for (log, survey) in logs.iter().zip(&surveys) {
-        let layout = Layout::of(survey, &surveys, args.node_from.as_ref())
+        let layout = Layout::of(survey, &surveys, check.options.node_from.as_ref())
             .map_err(|it| unclear(&log.path, &it))?;
         layouts.extend(log.parts.iter().map(|_| layout.clone()));
     }
@@ -107,37 +100,31 @@ pub(super) fn read(
         .requiring(&patterns.required);
     let complete = checker.clone().keeping_all_entries();
     if sources.iter().any(|source| source.rest.is_some()) {
-        return context.judge(complete, &layouts, &mut sources, args.sort);
+        return context.judge(complete, &layouts, &mut sources, check.sort);
     }
 
     // Old entries are dropped to save memory. If one node's lines follow those of another, that is too early.
-    let mut reading = context.judge(checker, &layouts, &mut sources, args.sort)?;
+    let mut reading = context.judge(checker, &layouts, &mut sources, check.sort)?;
     let has_forgotten = reading
         .coverage
         .unchecked
         .contains_key(&SkippedCheck::ForgottenEntries);
     if has_forgotten && reading.monitor.violation().is_none() && reading.stopped.is_none() {
         drop(reading);
-        reading = context.judge(complete.clone(), &layouts, &mut sources, args.sort)?;
+        reading = context.judge(complete.clone(), &layouts, &mut sources, check.sort)?;
     }
 
-    if reading.has_failed() && args.sort.is_none() {
-        let others = context
-            .other_orders(&mut sources)
-            .into_iter()
-            .map(|(order, refusal)| {
-                let other = context
-                    .judge_in(order, complete.clone(), &layouts, &sources)
-                    .ok()?;
-                // In a wrong order, a pattern's `after` may not match, which would hide the violation.
-                let keeps_events = other.incomplete_matches() <= reading.incomplete_matches();
-                let passes = !other.has_failed() && other.stopped.is_none() && keeps_events;
-                passes.then_some((Answer::Valid, refusal))
-            });
-        if let Comparison::Disagree { mut listed, .. } =
-            compare((Answer::Invalid, String::new()), others, 2, || false)
-        {
-            return Err(Failure::usage(listed.swap_remove(1).1));
+    if reading.has_failed() && check.sort.is_none() {
+        for (order, refusal) in context.other_orders(&mut sources) {
+            let Ok(other) = context.judge_in(order, complete.clone(), &layouts, &sources) else {
+                continue;
+            };
+
+            // In a wrong order, a pattern's `after` may not match, which would hide the violation.
+            let keeps_events = other.incomplete_matches() <= reading.incomplete_matches();
+            if !other.has_failed() && other.stopped.is_none() && keeps_events {
+                return Err(Failure::usage(refusal));
+            }
         }
     }
     Ok(reading)
@@ -191,7 +178,7 @@ impl Source {
 
 struct Context<'a> {
     patterns: &'a LogPatterns,
-    args: &'a Args,
+    check: &'a LogCheck,
     allowance: &'a Allowance,
 }
 
@@ -214,7 +201,7 @@ impl<'a> Context<'a> {
     fn survey(&self, log: &Log, is_only_log: bool) -> io::Result<(Survey<'a>, Source)> {
         let mut survey = self
             .patterns
-            .survey(is_only_log, self.args.node_from.is_some());
+            .survey(is_only_log, self.check.options.node_from.is_some());
         let mut source = Source {
             log: log.clone(),
             chronology: Chronology::default(),
@@ -419,7 +406,7 @@ impl<'a> Context<'a> {
             logs.push((files.len() - log.parts.len(), log));
         }
 
-        let mut progress = Progress::without_end(self.args.report.quiet);
+        let mut progress = Progress::without_end(self.check.is_quiet);
         let (mut translator, mut lines) = (LogReader::new(self.patterns, layouts), 0);
         let mut go_on = |lines| {
             progress.tick(&format!("{} read", counted(lines, "line")));

@@ -14,7 +14,7 @@ use tribunal_report::{Fact, Report, sentences};
 
 use super::checked::{CheckStopped, Checked};
 use super::follow::Followed;
-use super::options::Args;
+use super::options::Options;
 use super::outcome::Outcome;
 use super::timeline;
 
@@ -22,18 +22,18 @@ use super::timeline;
 const LISTED_MAX: usize = 10;
 
 /// Returns the report on a file. With `has_statistics`, it counts the operations, which takes time.
-pub(super) fn of_file<'a>(
+pub fn of_file<'a>(
     path: &Path,
     outcome: &'a Outcome,
-    args: &Args,
+    options: &Options,
     has_statistics: bool,
 ) -> Report<'a> {
     let name = path.display().to_string();
     let mut report = match outcome {
-        Outcome::Judged(checked) => of_checked(&name, checked, args, has_statistics),
+        Outcome::Judged(checked) => of_checked(&name, checked, options, has_statistics),
         Outcome::Followed(followed) => of_followed(&name, followed),
     };
-    if args.files.len() > 1 {
+    if options.files.len() > 1 {
         report.headline = format!("{name}: {}", report.headline);
     }
     report
@@ -42,7 +42,7 @@ pub(super) fn of_file<'a>(
 fn of_checked<'a>(
     name: &str,
     checked: &'a Checked,
-    args: &Args,
+    options: &Options,
     has_statistics: bool,
 ) -> Report<'a> {
     let (loaded, verdict) = (&checked.loaded, &checked.verdict);
@@ -80,7 +80,7 @@ fn of_checked<'a>(
     report
         .notes
         .extend(checked.text_for_number.as_ref().map(|text| text.sentence()));
-    for note in notes(checked, args) {
+    for note in notes(checked, options) {
         report.add_fact("note", note);
     }
     if !checked.mapping.0.is_empty() {
@@ -92,7 +92,7 @@ fn of_checked<'a>(
         report
             .facts
             .extend(listed("not searched", not_searched, "\n"));
-        report.add_fact("limits", limits(checked, args));
+        report.add_fact("limits", limits(checked, options));
     }
     if has_statistics {
         report.statistics = statistics(checked);
@@ -182,13 +182,13 @@ fn statistics(checked: &Checked) -> Vec<Fact> {
 }
 
 /// Returns the assumptions behind a verdict.
-fn notes(checked: &Checked, args: &Args) -> Vec<String> {
+fn notes(checked: &Checked, options: &Options) -> Vec<String> {
     let mut notes: Vec<_> = checked
         .meanings
         .iter()
         .map(|meaning| meaning.line())
         .collect();
-    let unread = listed("", &checked.unread_fields(args), ", ");
+    let unread = listed("", &checked.unread_fields(options), ", ");
     notes.extend(unread.map(|unread| format!("this model ignores these fields: {}", unread.text)));
 
     notes.extend(unknown_outcomes(&checked.loaded.history));
@@ -247,7 +247,7 @@ fn listed(label: &'static str, items: &[impl ToString], separator: &str) -> Opti
     (!shown.is_empty()).then(|| Fact::new(label, shown.join(separator)))
 }
 
-fn limits(checked: &Checked, args: &Args) -> String {
+fn limits(checked: &Checked, options: &Options) -> String {
     let limits = checked.request.limits;
     let reached = |stopped| {
         if checked.stopped == Some(stopped) {
@@ -256,7 +256,7 @@ fn limits(checked: &Checked, args: &Args) -> String {
             ""
         }
     };
-    let time = match args.budget {
+    let time = match options.budget {
         Some(budget) => format!("--budget {budget:?}"),
         None => "no --budget".to_owned(),
     };
@@ -300,7 +300,7 @@ fn status_of(verdict: &Verdict) -> Status {
 }
 
 /// Returns the report on several files, given the exit code of each and the worst of them.
-pub(super) fn of_files<'a>(ended: &[(&Path, Exit)]) -> Report<'a> {
+pub fn of_files<'a>(ended: &[(&Path, Exit)]) -> Report<'a> {
     let label = |exit: Exit| match exit {
         Exit::Valid | Exit::Invalid | Exit::Unknown => exit.answer().name(),
         _ => "not checked",

@@ -1,4 +1,4 @@
-//! `tribunal check --follow`: judges a history while it grows, and stops at the first violation.
+//! Judges a history while it grows, and stops at the first violation.
 //!
 //! One thread reads the events, and waits for more at the end of a file. This thread judges them. If no events arrive
 //! for a moment, it asks whether the events so far are already wrong. After a violation in a file, the part of the file
@@ -25,11 +25,11 @@ use tribunal_session::input::compression::decompressed;
 use tribunal_session::interrupt::interruptibly;
 
 use super::checked::{Checked, judge_loaded, request};
+use super::files::Torn;
 use super::guarded::GuardedFollower;
 use super::objects::Objects;
-use super::options::Args;
+use super::options::Options;
 use super::outcome::Outcome;
-use crate::cli::files::histories::Torn;
 
 /// How many batches of events the reader can be ahead.
 const AHEAD: usize = 64;
@@ -43,7 +43,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// The number of events between two updates of the progress.
 const PROGRESS_EVERY: u64 = 1 << 14;
 
-pub(super) struct Followed {
+pub struct Followed {
     pub(super) events: u64,
     /// How many events arrived after events with later times.
     pub(super) late: u64,
@@ -57,12 +57,16 @@ pub(super) struct Followed {
 type Batch = Result<(Format, Vec<EventRecord>), Failure>;
 
 /// Follows a history until it is wrong or ends.
-pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
+pub(super) fn judge(
+    path: &Path,
+    options: &Options,
+    progress: Progress,
+) -> Result<Outcome, Failure> {
     // The checker is created before any event arrives, so that errors in the request are reported at once.
-    let mut follower = new_follower(args, args.format.unwrap_or(Format::Jsonl))?;
-    let (from, torn, names) = (args.format, args.torn, args.rename.clone());
+    let mut follower = new_follower(options, options.format.unwrap_or(Format::Jsonl))?;
+    let (from, torn, names) = (options.format, options.torn, options.rename.clone());
     let (sender, batches) = sync_channel(AHEAD);
-    let (file, idle) = (path.to_owned(), args.follow_idle);
+    let (file, idle) = (path.to_owned(), options.follow_idle);
     let is_stored = path.is_file() || path.as_os_str() == "-" && Path::new("/dev/stdin").is_file();
     let has_backlog = Arc::new(AtomicBool::new(is_stored));
     let flag = Arc::clone(&has_backlog);
@@ -76,7 +80,14 @@ pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
         }
     });
     let mut late = 0;
-    let (found, is_behind) = take(&mut follower, &batches, args, &mut late, &has_backlog)?;
+    let (found, is_behind) = take(
+        &mut follower,
+        &batches,
+        options,
+        &mut late,
+        &has_backlog,
+        progress,
+    )?;
     let mut ended = found.map_or_else(|| follower.finish(), Err);
     if let Ok(verdict) = &mut ended
         && is_behind
@@ -86,7 +97,7 @@ pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
     }
 
     if let Err(violation) = &ended
-        && let Some(checked) = judged_again(path, args, violation)
+        && let Some(checked) = judged_again(path, options, violation)
     {
         return Ok(Outcome::Judged(Box::new(checked)));
     }
@@ -99,15 +110,15 @@ pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
     })))
 }
 
-fn new_follower(args: &Args, format: Format) -> Result<Box<dyn Follow>, Failure> {
+fn new_follower(options: &Options, format: Format) -> Result<Box<dyn Follow>, Failure> {
     if matches!(format, Format::Operations | Format::Table) {
         let why = "this format lists whole operations, which can only be ordered at the end; remove --follow";
         return Err(Failure::usage(why));
     }
     Ok(Box::new(GuardedFollower::new(
-        &request(args, format, 0),
+        &request(options, format, 0),
         format,
-        args.process_reuse,
+        options.process_reuse,
     )?))
 }
 
@@ -116,18 +127,18 @@ fn new_follower(args: &Args, format: Format) -> Result<Box<dyn Follow>, Failure>
 fn take(
     follower: &mut Box<dyn Follow>,
     batches: &Receiver<Batch>,
-    args: &Args,
+    options: &Options,
     late: &mut u64,
     has_backlog: &AtomicBool,
+    mut progress: Progress,
 ) -> Result<(Option<Violation>, bool), Failure> {
-    let mut progress = Progress::without_end(args.report.quiet);
     let (mut idle, mut arrived, mut latest) = (Duration::ZERO, 0, 0);
-    let mut objects = Objects::new(args.partition_by.clone());
+    let mut objects = Objects::new(options.partition_by.clone());
     let started = now();
     let mut overtime_batches = 0;
     while !interrupted() {
         // After the budget, only the batches that have already been read are judged.
-        let is_over = args
+        let is_over = options
             .budget
             .is_some_and(|budget| started.elapsed() >= budget);
         overtime_batches += usize::from(is_over);
@@ -140,7 +151,7 @@ fn take(
             Ok(batch) => {
                 let (format, batch) = batch?;
                 if arrived == 0 {
-                    *follower = new_follower(args, format)?;
+                    *follower = new_follower(options, format)?;
                 }
                 for time in batch.iter().filter_map(|event| event.time_ns) {
                     *late += u64::from(time < latest);
@@ -166,7 +177,9 @@ fn take(
                 }
                 idle += QUIET;
                 // The file is complete, so text after its last line break is read too.
-                if !args.files[0].is_file() && args.follow_idle.is_some_and(|limit| idle >= limit) {
+                if !options.files[0].is_file()
+                    && options.follow_idle.is_some_and(|limit| idle >= limit)
+                {
                     break;
                 }
             }
@@ -199,13 +212,13 @@ fn first_violation(
 
 /// Judges the file up to the event that shows the violation. Returns `None` if there is no file to read again, or if it
 /// has changed.
-fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Checked> {
+fn judged_again(path: &Path, options: &Options, violation: &Violation) -> Option<Checked> {
     if !path.is_file() {
         return None;
     }
-    let input = opened(File::open(path).ok()?, args.format).ok()?;
+    let input = opened(File::open(path).ok()?, options.format).ok()?;
     let mut builder = HistoryBuilder::new(BuildOptions {
-        process_reuse: args.process_reuse,
+        process_reuse: options.process_reuse,
         order: Order::File,
     });
     let mut lines = Vec::new();
@@ -228,7 +241,7 @@ fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Check
         loaded,
         mapping: Mapping::default(),
     };
-    let checked = judge_loaded(reading, args, None).ok()?;
+    let checked = judge_loaded(reading, options, None).ok()?;
 
     // Another answer means that the file has changed, or that the earlier events were judged in another order.
     (checked.verdict.answer() == Answer::Invalid).then_some(checked)

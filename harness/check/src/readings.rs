@@ -8,18 +8,18 @@ use tribunal_report::exit::Failure;
 
 use super::answers::disagreement;
 use super::checked::Checked;
-use super::options::{Args, Initial};
+use super::options::{Initial, Options};
 
-pub(super) fn hints(args: &Args) -> Hints {
+pub(super) fn hints(options: &Options) -> Hints {
     Hints {
-        columns: args.column.clone(),
-        names: args.rename.clone().unwrap_or_default(),
-        initial: match &args.initial {
+        columns: options.column.clone(),
+        names: options.rename.clone().unwrap_or_default(),
+        initial: match &options.initial {
             Some(Initial::Value(value)) => Some(value.clone()),
             Some(Initial::FirstRead) => None,
             None => Some(Value::Nil),
         },
-        reserved: args
+        reserved: options
             .partition_by
             .as_ref()
             .filter(|by| matches!(by, PartitionBy::Field(_)))
@@ -154,10 +154,7 @@ pub(super) fn compare_initial(
 ///
 /// # Errors
 /// If they do not, or if no model fits and the readings differ.
-pub(crate) fn require_one_verdict(
-    reading: &Reading,
-    alternatives: &Alternatives,
-) -> Result<(), Failure> {
+pub fn require_one_verdict(reading: &Reading, alternatives: &Alternatives) -> Result<(), Failure> {
     if alternatives.load().len() == 0 {
         return Ok(());
     }
@@ -240,7 +237,7 @@ pub(super) fn doubt_missing_values(checked: &Checked) -> Option<Verdict> {
 /// If the completions of reads have written values in such a field.
 pub(super) fn doubt_blind_reads(
     checked: &Checked,
-    args: &Args,
+    options: &Options,
 ) -> Result<Option<Verdict>, Failure> {
     let history = &checked.loaded.history;
     let verdict = &checked.verdict;
@@ -251,7 +248,7 @@ pub(super) fn doubt_blind_reads(
     {
         return Ok(None);
     }
-    let mut unused = checked.unread_fields(args);
+    let mut unused = checked.unread_fields(options);
     unused.retain(|name| !mapping.ignores(name));
 
     for name in &unused {
@@ -269,13 +266,13 @@ pub(super) fn doubt_blind_reads(
                 .operations()
                 .any(|it| history.value(it.input) == value)
         }) {
-            let options = ["output", "ignore"].map(|role| {
+            let choices = ["output", "ignore"].map(|role| {
                 let column = format!("{name}={role}").parse();
                 Mapping(mapping.0.iter().cloned().chain(column.ok()).collect()).to_string()
             });
             return Err(Failure::usage(format!(
                 "no read has a result, unless it is in `{name}`; choose an option:\n  {}",
-                options.join("\n  ")
+                choices.join("\n  ")
             )));
         }
     }

@@ -6,7 +6,9 @@ use tribunal_engine::util::command::quoted;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{Disorder, EqualTimes, Loaded};
 
-use super::options::{Args, EQUAL_TIMES, FAILED_CAS, NIL_READS, ORDERS, PROCESS_REUSES, name_of};
+use super::options::{
+    EQUAL_TIMES, FAILED_CAS, NIL_READS, ORDERS, Options, PROCESS_REUSES, name_of,
+};
 
 /// A choice between several meanings.
 #[derive(Debug, Serialize)]
@@ -34,7 +36,7 @@ impl ChosenMeaning {
 }
 
 /// Describes how lines that were out of order were sorted.
-pub(crate) fn out_of_order(disorder: Disorder) -> String {
+pub fn out_of_order(disorder: Disorder) -> String {
     format!(
         "sorted {} with an earlier time than a previous line (line {} is earlier than line {})",
         counted(disorder.events, "event"),
@@ -55,7 +57,7 @@ fn level_sentence(request: &CheckRequest) -> &'static str {
 pub(super) fn of(
     loaded: &Loaded,
     request: &CheckRequest,
-    args: &Args,
+    options: &Options,
     (tuples, at_equal_times): (u64, u64),
 ) -> Vec<ChosenMeaning> {
     let mut meanings = Vec::new();
@@ -101,7 +103,7 @@ pub(super) fn of(
     let sentence = format!("{failed} {how}");
     let value = name_of(&FAILED_CAS, &semantics.failed_cas);
     add("failed-cas", value, counts.failed_cas, sentence);
-    let how = match args.equal_times {
+    let how = match options.equal_times {
         EqualTimes::ByLine => "ordered by line",
         EqualTimes::Concurrent => "treated as concurrent",
     };
@@ -109,15 +111,15 @@ pub(super) fn of(
         "{} between a return and an invocation, {how}",
         counted(at_equal_times, "tie")
     );
-    let value = name_of(&EQUAL_TIMES, &args.equal_times);
+    let value = name_of(&EQUAL_TIMES, &options.equal_times);
     add("equal-times", value, at_equal_times, sentence);
     let reuses = loaded.history.reuses();
     let how = "the earlier operation may still take effect";
     let sentence = format!("{} after info: {how}", counted(reuses, "client reuse"));
-    let value = name_of(&PROCESS_REUSES, &args.process_reuse);
+    let value = name_of(&PROCESS_REUSES, &options.process_reuse);
     add("process-reuse", value, reuses, sentence);
     if let Some(disorder) = loaded.disorder {
-        let value = name_of(&ORDERS, &args.sort());
+        let value = name_of(&ORDERS, &options.sort());
         add("sort", value, disorder.events, out_of_order(disorder));
     }
     let found = counted(tuples, "[key value] tuple");
