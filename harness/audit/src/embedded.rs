@@ -7,8 +7,6 @@
 //! store-1f3a --exact --nocapture is_linearizable -- tribunal-audit=0 world nodes/3
 //! ```
 
-use std::sync::OnceLock;
-
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::plan::workload::Entry;
@@ -23,20 +21,11 @@ pub(crate) const SPEC_CHECKER: &str = "specification";
 /// The test that contains the audit.
 #[derive(Debug)]
 pub struct Host {
-    /// The test's name, or `None` in a program without a test harness.
-    pub test: Option<String>,
     /// The arguments that lead the binary to the audit.
     pub arguments: Vec<String>,
     pub workload: &'static Entry,
     /// Prepares the events of a run for the workload's checker.
     pub restore: fn(&mut [EventRecord]),
-}
-
-static HOST: OnceLock<Host> = OnceLock::new();
-
-/// Returns the test that this process audits for, if it is not `tribunal`.
-pub fn host() -> Option<&'static Host> {
-    HOST.get()
 }
 
 /// Returns whether a line on a client's output is from the test harness, or from the test before it reached the audit.
@@ -53,14 +42,6 @@ fn panic_in(error: &Value) -> Option<String> {
 }
 
 impl Host {
-    /// Makes this process audit for the test.
-    ///
-    /// # Panics
-    /// If it already does.
-    pub fn install(self) {
-        HOST.set(self).expect("a process has one audit");
-    }
-
     /// Returns why a run proves nothing: a client has panicked, or a kind of operation did not succeed again after the
     /// first `healed_after` events.
     pub(crate) fn doubt(&self, history: &History, healed_after: usize) -> Option<Verdict> {

@@ -40,6 +40,7 @@ pub mod load;
 pub mod log_check;
 mod neighbours;
 mod node_files;
+pub mod nodes;
 pub mod output;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/platform.rs")]
 pub mod platform;
@@ -49,6 +50,7 @@ pub mod relay;
 pub mod server;
 mod sql_script;
 mod statement_log;
+pub mod stored;
 mod time;
 pub mod timeline;
 pub mod world;

@@ -9,6 +9,7 @@
 //! | `cluster`, `network`, `real_time` | when each step is taken |
 //! | `violation` | violations of the protocol, and how they are reported |
 //! | `codec`, `topology` | the clients' requests, and the meaning of the answers |
+//! | `audit` | the options of an audit, and the plans that follow from them |
 //! | `setup`, `plan`, `trial`, `run` | the plan of runs, a trial run, and a single run |
 //! | `exam`, `recovery`, `judge` | the exam after the faults, and the verdict on a run |
 //! | `script`, `shrink`, `narrative`, `investigate` | a run's steps: replayed, reduced, described |
@@ -18,6 +19,7 @@
 
 #![allow(missing_docs, reason = "the crate is internal")]
 
+pub mod audit;
 mod cluster;
 pub mod codec;
 mod command;

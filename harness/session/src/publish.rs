@@ -25,6 +25,7 @@ use tribunal_report::{Report, junit};
 use crate::Invocation;
 use crate::files::outputs;
 use crate::options::{MessageFormat, ReportOptions};
+use crate::outcome::{Finding, Outcome, Summary};
 
 /// The run folder of a command, and the flags that say how to report.
 pub struct Publisher<'a> {
@@ -33,7 +34,7 @@ pub struct Publisher<'a> {
     folder: Option<RunFolder>,
     started: Instant,
     /// The failures so far, for `verdict.json`.
-    findings: Vec<Value>,
+    findings: Vec<Finding>,
     /// The number of runs, searches or files, for the list of `tribunal serve`.
     pub runs: u64,
     /// The JUnit test cases, if there should not be one for each property.
@@ -44,6 +45,8 @@ pub struct Publisher<'a> {
     pub json: Option<Vec<String>>,
     /// Further fields of the conclusion in `verdict.json`.
     pub conclusion: Value,
+    /// What limits the verdict, for a process that waits for the outcome.
+    pub summary: Summary,
 }
 
 impl<'a> Publisher<'a> {
@@ -83,6 +86,7 @@ impl<'a> Publisher<'a> {
             extra: Markup::default(),
             json: None,
             conclusion: Value::Null,
+            summary: Summary::default(),
         }
     }
 
@@ -94,12 +98,8 @@ impl<'a> Publisher<'a> {
     /// Lists a failure in `verdict.json`, and creates its folder with a `replay.sh`. The caller must store there what
     /// `tribunal replay` needs.
     pub fn add_failure(&mut self, failure: &Explanation<'_>) -> Option<PathBuf> {
-        self.findings.push(json!({
-            "fingerprint": failure.id,
-            "violated": failure.property,
-            "sentence": failure.headline(),
-            "because": failure.reasons,
-        }));
+        let details = json!({ "because": failure.reasons });
+        self.findings.push(Finding::of(failure, &details));
 
         let folder = self.folder.as_ref()?.failure_path(&failure.id);
         kept(fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder)))?;
@@ -140,6 +140,23 @@ impl<'a> Publisher<'a> {
         exit
     }
 
+    /// Writes the outcome, if another process waits for it.
+    fn store_outcome(&self, report: &Report<'_>) {
+        let (Some(path), Some(folder)) = (&self.args.outcome, &self.folder) else {
+            return;
+        };
+
+        let with_files =
+            |it: &Finding| it.clone().with_files(&folder.failure_path(&it.fingerprint));
+        let mut outcome = Outcome {
+            conclusion: self.summary.clone(),
+            findings: self.findings.iter().map(with_files).collect(),
+            subtotal: None,
+        };
+        outcome.conclusion.answer = Some(report.status.answer());
+        kept(Outcome::write(Ok(&outcome), path));
+    }
+
     /// Completes the report and stores it with this exit code. Prints it only if JSON is wanted.
     pub fn store(self, report: &mut Report<'_>, exit: Exit) {
         if exit == Exit::Interrupted {
@@ -164,6 +181,8 @@ impl<'a> Publisher<'a> {
         for (name, value) in self.conclusion.as_object().into_iter().flatten() {
             verdict["conclusion"][name] = value.clone();
         }
+
+        self.store_outcome(report);
 
         let ending = Ending {
             verdict: &verdict,

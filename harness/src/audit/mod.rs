@@ -6,6 +6,7 @@
 //! The test binary is started again for each run and each client, and runs the test up to the audit. So the code before
 //! the audit should be fast, and should not write files. The client function shares no memory with the test.
 
+mod child;
 mod client;
 mod process;
 mod settings;
@@ -258,7 +259,7 @@ impl<S: Spec> Audit<S> {
             Some((first, addresses)) if first == client::ROLE => {
                 client::serve(call, workload, addresses, self.settings.timeout)
             }
-            _ => place.run_command_line(workload.install(), &role.words),
+            _ => place.run_child(workload.install(), &role.words),
         })
     }
 

@@ -1,11 +1,11 @@
-//! Starts the test binary again, as the command line or as a client.
+//! Starts the test binary again, as the audit, as one of its worlds, or as a client.
 //!
 //! ```text
-//! store-1f3a --exact --nocapture is_linearizable -- tribunal-audit=0 run-job '{…}'
+//! store-1f3a --exact --nocapture is_linearizable -- tribunal-audit=0 audit '{…}'
 //! ```
 //!
 //! The test harness takes the last arguments for names of tests that do not exist. When the test reaches its audit
-//! number 0, that finds them, does what `tribunal run-job` does, and exits.
+//! number 0, that finds them, runs the audit with these options, and exits.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -16,15 +16,19 @@ use std::{fs, thread};
 
 use serde_json::{Value, json};
 use tribunal_audit::embedded::Host;
+use tribunal_checkers::Answer;
 use tribunal_engine::plan::workload::Entry;
 use tribunal_report::exit::Exit;
-use tribunal_session::files::keepable::Keepable;
+use tribunal_session::invocation::RustTest;
+use tribunal_session::options::MessageFormat;
+use tribunal_session::outcome::Outcome;
 use tribunal_simulator::testing::regressions::{self, Regressions};
 use tribunal_simulator::testing::seeds::{self, Seeds};
 use tribunal_simulator::testing::{Failure, Reason};
 
 use super::settings::{Settings, literal};
-use super::{Audited, client, workload};
+use super::{Audited, child, client, workload};
+use crate::cli::reporting_errors;
 
 /// The beginning of the argument that gives a process its role. On standard output, it precedes the report.
 const MARKER: &str = "tribunal-audit=";
@@ -131,31 +135,21 @@ impl Place {
         folder.join(test).join(self.audit.to_string())
     }
 
-    /// Does what `tribunal` does with these arguments.
-    pub(super) fn run_command_line(&self, workload: &'static Entry, words: &[String]) -> Exit {
-        // The audit ends with its test, even if that is killed.
-        #[cfg(target_os = "linux")]
-        if words
-            .first()
-            .is_some_and(|it| it == crate::cli::run::job::RUN_JOB)
-        {
-            _ = rustix::process::set_parent_process_death_signal(Some(
-                rustix::process::Signal::KILL,
-            ));
-        }
+    /// Does the work of a [child] that is not a client.
+    pub(super) fn run_child(&self, workload: &'static Entry, words: &[String]) -> Exit {
         if writeln!(io::stdout(), "\n{MARKER}").is_err() {
             return Exit::Io;
         }
 
-        let host = Host {
-            test: self.test.clone(),
+        let host = Box::leak(Box::new(Host {
             arguments: self.arguments(""),
             workload,
             restore: workload::restore,
+        }));
+        let test = RustTest {
+            name: self.test.clone(),
         };
-        host.install();
-        let words = words.iter().map(Into::into);
-        crate::cli::main_with(["tribunal".into()].into_iter().chain(words).collect())
+        reporting_errors(MessageFormat::Human, |_| child::run(host, test, words))
     }
 
     /// Runs the audit in a new process, and waits for its verdict.
@@ -172,21 +166,24 @@ impl Place {
             std::env::current_exe().map_err(refused("find", Path::new("the test binary")))?;
         let package = std::env::current_dir().map_err(refused("find", Path::new(".")))?;
         let folder = package.join(self.folder());
-        let (file, latest) = (folder.join("subject.toml"), folder.join("latest"));
+        let (file, result) = (folder.join("subject.toml"), folder.join("result.json"));
         fs::create_dir_all(&folder).map_err(refused("create", &folder))?;
         let text = settings.file(&package, &self.client_command(&binary, &package));
         tribunal_histories::file::write(&file, text).map_err(refused("write", &file))?;
         // An earlier verdict must not be taken for this one.
-        if latest.is_symlink() {
-            fs::remove_file(&latest).map_err(refused("remove", &latest))?;
+        if result.exists() {
+            fs::remove_file(&result).map_err(refused("remove", &result))?;
         }
 
-        let job = settings.job(&file, &folder, seeds);
-        let mut job = job.map_err(|error| Failure::refused(format!("{error:#}")))?;
-        let regressions = &mut job.answer.regressions;
+        let options = settings.options(&file, &folder, seeds);
+        let (mut options, invocation) =
+            options.map_err(|error| Failure::refused(format!("{error:#}")))?;
+        options.verdict.report.outcome = Some(result.clone());
+        let regressions = &mut options.verdict.regressions;
         regressions.file = Some(kept.map_or("off".into(), |it| it.path.clone()));
         regressions.test_name = kept.map(|it| format!("{}/{}", it.test, self.audit));
-        let words = job.arguments().map_err(|it| Failure::refused(it.message))?;
+        let words =
+            child::arguments(options, invocation).map_err(|it| Failure::refused(it.to_string()))?;
 
         let mut command = Command::new(&binary);
         command
@@ -200,15 +197,7 @@ impl Place {
 
         let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         let output = command.output().map_err(refused("start", &binary))?;
-        let verdict = read_json(&latest.join("verdict.json"));
-        let id = verdict
-            .as_ref()
-            .and_then(|it| it["findings"][0]["fingerprint"].as_str());
-        let keepable = id.and_then(|id| Keepable::read(&latest.join("failures").join(id)));
-        outcome(&output, verdict).map_err(|mut failure| {
-            failure.entry = keepable.map(|it| it.entry);
-            failure
-        })
+        conclude(&output, Outcome::read(&result).and_then(Result::ok))
     }
 
     /// Returns the command of a client. It runs in the test's working directory.
@@ -245,7 +234,10 @@ impl Place {
         match json["runs"].as_u64() {
             Some(runs) => Ok(Audited { runs, text }),
             None if json["refused"] == true => Err(Failure::refused(text)),
-            None => Err(Failure::new(reason(&json), text)),
+            None => {
+                let violated = json["violated"].as_str().unwrap_or_default().to_owned();
+                Err(Failure::new(reason(json["seed"].as_u64(), violated), text))
+            }
         }
     }
 }
@@ -254,23 +246,17 @@ fn read_json(path: &Path) -> Option<Value> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// Returns the reason of a failure with this finding, which may be null.
-fn reason(finding: &Value) -> Reason {
-    match (finding["seed"].as_u64(), finding["violated"].as_str()) {
-        (Some(seed), Some(violated)) => Reason::Invalid {
-            seed,
-            violated: violated.to_owned(),
-        },
-        _ => Reason::Unknown,
-    }
+/// Returns the reason of a failure, which is a violation if it has a seed.
+fn reason(seed: Option<u64>, violated: String) -> Reason {
+    seed.map_or(Reason::Unknown, |seed| Reason::Invalid { seed, violated })
 }
 
-/// Returns the outcome of an audit, given its output and its `verdict.json`.
+/// Returns the result of an audit, given what its process has printed and stored.
 #[expect(
     clippy::print_stderr,
     reason = "the test harness captures only these macros"
 )]
-pub(super) fn outcome(output: &Output, verdict: Option<Value>) -> Result<Audited, Failure> {
+pub(super) fn conclude(output: &Output, outcome: Option<Outcome>) -> Result<Audited, Failure> {
     let [stdout, stderr] =
         [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     let Some((_, report)) = stdout.split_once(&format!("{MARKER}\n")) else {
@@ -279,7 +265,12 @@ pub(super) fn outcome(output: &Output, verdict: Option<Value>) -> Result<Audited
              thread\n{stdout}{stderr}"
         )));
     };
-    let Some(verdict) = verdict else {
+    let Some(Outcome {
+        conclusion,
+        findings,
+        ..
+    }) = outcome
+    else {
         let why = format!(
             "{}\nthe audit could not run ({})",
             stderr.trim(),
@@ -290,11 +281,15 @@ pub(super) fn outcome(output: &Output, verdict: Option<Value>) -> Result<Audited
 
     // The test harness shows this progress and any warnings if the test fails.
     eprint!("{stderr}");
-    let (conclusion, text) = (&verdict["conclusion"], report.trim_end().to_owned());
-    match conclusion["totals"]["runs"].as_u64() {
-        Some(runs) if conclusion["answer"] == "valid" && output.status.success() => {
-            Ok(Audited { runs, text })
-        }
-        _ => Err(Failure::new(reason(&verdict["findings"][0]), text)),
+    let text = report.trim_end().to_owned();
+    if let (Some(runs), Some(Answer::Valid)) = (conclusion.totals.runs(), conclusion.answer)
+        && output.status.success()
+    {
+        return Ok(Audited { runs, text });
     }
+
+    let first = findings.into_iter().next().unwrap_or_default();
+    let mut failure = Failure::new(reason(first.finding.seed, first.finding.violated), text);
+    failure.entry = first.regression.map(|it| it.entry);
+    Err(failure)
 }

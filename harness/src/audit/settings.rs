@@ -1,4 +1,4 @@
-//! The settings of an audit, as a subject file and a plan.
+//! The settings of an audit, as a subject file and options.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -8,16 +8,16 @@ use std::time::Duration;
 use anyhow::ensure;
 use serde_json::json;
 use tribunal_audit::load::Clients;
-use tribunal_audit::server::NODES_MAX;
+use tribunal_audit::server::{NODES_MAX, Options};
 use tribunal_engine::util::secrets;
 use tribunal_histories::SortedMap;
+use tribunal_session::Invocation;
 use tribunal_session::options::MessageFormat;
 use tribunal_simulator::calls;
 use tribunal_simulator::testing::Topic;
 use tribunal_simulator::testing::seeds::Seeds;
 
 use crate::cli::run::audit::AuditPlan;
-use crate::cli::run::job::Job;
 use crate::cli::{Resolved, parse_audit};
 
 /// The additional time that a client has to report its own timeout, before it is replaced.
@@ -119,11 +119,16 @@ impl Settings {
         Vec::from_iter(texts.chain(self.tables.iter().cloned())).join("\n") + "\n"
     }
 
-    /// Returns the job that audits the subject `file`, and puts its results into `folder`.
-    pub(super) fn job(&self, file: &Path, folder: &Path, seeds: &Seeds) -> anyhow::Result<Job> {
+    /// Returns the options that audit the subject `file`, and put its results into `folder`.
+    pub(super) fn options(
+        &self,
+        file: &Path,
+        folder: &Path,
+        seeds: &Seeds,
+    ) -> anyhow::Result<(Options, Invocation)> {
         let subject = [OsStr::new("audit"), OsStr::new("file"), file.as_os_str()];
         let flags = self.flags.iter().map(OsStr::new);
-        let (AuditPlan::File(mut plan), resolved) = parse_audit(subject.into_iter().chain(flags))?
+        let (AuditPlan::File(args), resolved) = parse_audit(subject.into_iter().chain(flags))?
         else {
             unreachable!("the subcommand is `file`");
         };
@@ -139,43 +144,46 @@ impl Settings {
             "an audit needs 1 to {NODES_MAX} nodes"
         );
 
-        let overrides = Overrides(&resolved);
-        (plan.virtual_time, plan.real_time) = (true, false);
-        plan.has_default_faults &= self.faults.is_none();
+        args.check_self_test(&resolved)?;
+
+        let (mut options, overrides) = (args.options, Overrides(&resolved));
+        (options.virtual_time, options.real_time) = (true, false);
+        options.has_default_faults &= self.faults.is_none();
         overrides.set(
             "workload",
-            &mut plan.workload,
+            &mut options.workload,
             Some(vec![calls::NAME.to_owned()]),
         );
-        overrides.set("nodes", &mut plan.nodes, Some(self.nodes));
+        overrides.set("nodes", &mut options.nodes, Some(self.nodes));
         overrides.set(
             "clients",
-            &mut plan.load.clients,
+            &mut options.load.clients,
             self.clients.map(Clients::Total),
         );
-        overrides.set("faults", &mut plan.faults, self.faults.as_deref());
-        overrides.set("time-limit", &mut plan.time_limit, self.time_limit);
+        overrides.set("faults", &mut options.faults, self.faults.as_deref());
+        overrides.set("time-limit", &mut options.time_limit, self.time_limit);
 
         let has_end = seeds.range.is_some() || self.runs.is_some() || resolved.is_typed("runs");
         let budget = seeds.budget.or((!has_end).then_some(USUAL_BUDGET));
-        overrides.set("runs", &mut plan.seeds.runs, self.runs);
-        overrides.set("budget", &mut plan.seeds.budget, budget);
-        overrides.set("seed", &mut plan.seeds.seed, seeds.single());
+        overrides.set("runs", &mut options.seeds.runs, self.runs);
+        overrides.set("budget", &mut options.seeds.budget, budget);
+        overrides.set("seed", &mut options.seeds.seed, seeds.single());
         if !resolved.is_typed("seeds") {
-            plan.seeds
+            options
+                .seeds
                 .set_range(seeds.range.clone().unwrap_or(0..u64::MAX));
         }
 
-        let answer = &mut plan.answer;
-        answer.accept_untested.extend(&self.accept_untested);
-        overrides.set("out-dir", &mut answer.report.out, Some(folder));
+        let verdict = &mut options.verdict;
+        verdict.accept_untested.extend(&self.accept_untested);
+        overrides.set("out-dir", &mut verdict.report.out, Some(folder));
         overrides.set(
             "message-format",
-            &mut answer.report.message_format,
+            &mut verdict.report.message_format,
             Some(MessageFormat::Human),
         );
-        overrides.set("shrink-runs", &mut answer.shrink_runs, Some(SHRINK_RUNS));
-        Job::of_plan(AuditPlan::File(plan), &resolved)
+        overrides.set("shrink-runs", &mut verdict.shrink_runs, Some(SHRINK_RUNS));
+        Ok((options, resolved.0))
     }
 }
 

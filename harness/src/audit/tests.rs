@@ -52,15 +52,14 @@ fn settings_become_a_subject_file_and_a_plan() {
     survives = ["disk"]
     "#);
 
-    let job = audit
+    let options = audit
         .settings
-        .job(Path::new("a.toml"), Path::new("out"), &audit.seeds)
-        .unwrap();
-    assert_eq!(job.seeds.range(0).unwrap(), 3..10);
-    let plan = &json!(job)["source"]["Plan"]["file"];
+        .options(Path::new("a.toml"), Path::new("out"), &audit.seeds);
+    let (options, _) = options.unwrap();
+    assert_eq!(options.seeds.range(0).unwrap(), 3..10);
     assert_eq!(
-        json!([plan["nodes"], plan["faults"], plan["has_default_faults"]]),
-        json!([5, "kill", false])
+        (options.nodes, &*options.faults, options.has_default_faults),
+        (Some(5), "kill", false)
     );
 }
 
@@ -91,17 +90,19 @@ fn only_a_valid_verdict_passes() {
             stdout: stdout.into(),
             stderr: Vec::new(),
         };
-        process::outcome(&output, verdict)
+        process::conclude(&output, verdict)
             .err()
             .map(|failure| failure.reason)
     };
     let verdict = |answer, findings| {
+        let conclusion = json!({ "answer": answer, "totals": { "runs": 4 } });
         Some(
-            json!({ "conclusion": { "answer": answer, "totals": { "runs": 4 } }, "findings": findings }),
+            serde_json::from_value(json!({ "conclusion": conclusion, "findings": findings }))
+                .unwrap(),
         )
     };
     let (reached, violated) = ("tribunal-audit=\n", "processes".to_owned());
-    let finding = json!([{ "seed": 7, "violated": violated }]);
+    let finding = json!([{ "finding": { "seed": 7, "violated": violated } }]);
 
     assert_eq!(reason(reached, verdict("valid", json!([]))), None);
     assert_eq!(

@@ -17,7 +17,7 @@ use std::process::ExitCode;
 use anstream::ColorChoice;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use tribunal_audit::server::{NetworkKind, TRIAL};
-use tribunal_audit::world::{INNER_RUN, InnerRun};
+use tribunal_audit::world::{INNER_RUN, InnerRun, child};
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::log;
 use tribunal_histories::file::Mark;
@@ -26,6 +26,7 @@ use tribunal_live::node_process::NodeArgs;
 use tribunal_maelstrom as maelstrom;
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::exit::{Exit, Failure};
+use tribunal_report::progress::note;
 use tribunal_session::files::outputs;
 use tribunal_session::options::MessageFormat;
 use tribunal_session::options::values::named;
@@ -34,16 +35,17 @@ use tribunal_simulator::runner::runner;
 use files::clean;
 use investigate::{keep, logs, replay, shrink};
 use judge::{check, convert, generate};
-use plan::pinned::{Pinned, without_variables};
+use plan::pinned::{profile_of, without_variables};
 pub(crate) use plan::profile::Resolved;
 use plan::profile::without_empty_variables;
 pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
 use plan::{help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;
+use run::campaign::plan::Defaults;
 use run::job::{Job, RUN_JOB};
 pub use run::mutation;
-use run::{audit, bugs, campaign, explore, simulate, spread, world};
+use run::{audit, bugs, campaign, explore, simulate, spread};
 pub use setup::manual::PAGES;
 pub use setup::{catalogue, reference};
 use setup::{completions, doctor, init, list, manual};
@@ -106,7 +108,7 @@ enum CliCommand {
         network: NetworkKind,
     },
     #[command(hide = true)]
-    World(world::Args),
+    World(child::Args),
 }
 
 impl CliCommand {
@@ -134,15 +136,19 @@ fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    main_with(std::env::args_os().collect()).into()
+    let arguments = Vec::from_iter(std::env::args_os());
+    let format = errors::requested_format(&arguments);
+    reporting_errors(format, |format| run(arguments, format)).into()
 }
 
-/// Runs a command line, which begins with the name of the program.
-pub(crate) fn main_with(arguments: Vec<OsString>) -> Exit {
+/// Does the work of this process, and prints the error or the panic that ends it. The work may change the `format`.
+pub(crate) fn reporting_errors(
+    mut format: MessageFormat,
+    work: impl FnOnce(&mut MessageFormat) -> anyhow::Result<Exit>,
+) -> Exit {
     panics::report();
     tribunal_report::build::COMMIT.get_or_init(|| env!("BUILD_COMMIT"));
-    let mut format = errors::requested_format(&arguments);
-    run(arguments, &mut format).unwrap_or_else(|error| errors::report(&error, format))
+    work(&mut format).unwrap_or_else(|error| errors::report(&error, format))
 }
 
 /// Runs a command. Sets the `format` of errors once the arguments and the profile have been read.
@@ -189,7 +195,7 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     }
 
     #[cfg(target_os = "linux")]
-    audit::file::refuse_connection_strings(&arguments)?;
+    audit::connection_strings::refuse_connection_strings(&arguments)?;
 
     let (cli, resolved) = parse(arguments, None)?;
     *format = errors::resolved_format(&resolved);
@@ -200,7 +206,7 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
         CliCommand::Simulate(args) => simulate::run(args, &resolved),
-        CliCommand::Audit(args) => args.plan.run(&resolved),
+        CliCommand::Audit(args) => args.plan.clone().run(&resolved),
         CliCommand::Check(args) => check::run(args, &resolved),
         CliCommand::Convert(args) => convert::run(args),
         CliCommand::Generate(args) => generate::run(args),
@@ -219,19 +225,30 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
         CliCommand::List(args) => list::run(args),
         CliCommand::Doctor(args) => doctor::run(args),
         CliCommand::Node(args) => node(args),
-        CliCommand::TryNamespaces { network } => Ok(world::try_namespaces(*network)),
-        CliCommand::World(args) => world::run(args),
+        CliCommand::TryNamespaces { network } => Ok(try_namespaces(*network)),
+        CliCommand::World(args) => child::run(args),
     }
 }
 
 fn run_job(job: Job, format: &mut MessageFormat) -> anyhow::Result<Exit> {
-    *format = job.answer.message_format;
+    *format = job.verdict.message_format;
     let color = job.flags.get("color").map(|it| &*it.value);
     if let Some((_, choice)) = COLORS.into_iter().find(|it| Some(it.0) == color) {
         choice.write_global();
     }
     log::init().map_err(Failure::usage)?;
     job.run()
+}
+
+/// Checks that this process may set up the network or the disks of an audit in its current namespaces.
+fn try_namespaces(network: NetworkKind) -> Exit {
+    match tribunal_audit::server::try_namespaces(network) {
+        Ok(()) => Exit::Valid,
+        Err(why) => {
+            note(&why);
+            Exit::Unavailable
+        }
+    }
 }
 
 /// Runs as a node of a live cluster until standard input is closed.
@@ -246,7 +263,7 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
 
 /// Parses the arguments. If a profile changes any defaults, they are parsed again with those. Defaults that are
 /// `pinned` replace the profile and the variables.
-fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(Cli, Resolved)> {
+fn parse(arguments: Vec<OsString>, pinned: Option<&Defaults>) -> anyhow::Result<(Cli, Resolved)> {
     let arguments = secrets::conceal(&arguments);
     let typed = arguments
         .iter()
@@ -258,7 +275,7 @@ fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(C
         None => without_empty_variables(command()),
     };
     let mut parser = match pinned {
-        Some(pinned) => pinned.profile().defaults_of(definition())?,
+        Some(pinned) => profile_of(pinned).defaults_of(definition())?,
         None => definition(),
     };
     let plain = parser.try_get_matches_from_mut(&arguments);
@@ -278,7 +295,7 @@ fn parse(arguments: Vec<OsString>, pinned: Option<&Pinned>) -> anyhow::Result<(C
         partial.get_one::<String>("profile"),
     );
     let profile = match pinned {
-        Some(pinned) => pinned.profile(),
+        Some(pinned) => profile_of(pinned),
         None => profile::load(config.map(PathBuf::as_path), name.map(String::as_str))?,
     };
 
@@ -308,6 +325,15 @@ fn parse_words(
 ) -> anyhow::Result<(Cli, Resolved)> {
     let words = words.into_iter().map(Into::into);
     parse([program().into()].into_iter().chain(words).collect(), None)
+}
+
+/// Like [`parse_words`], with the defaults of a campaign.
+fn parse_pinned(words: &[String], pinned: Option<&Defaults>) -> anyhow::Result<(Cli, Resolved)> {
+    let words = words.iter().map(Into::into);
+    parse(
+        [program().into()].into_iter().chain(words).collect(),
+        pinned,
+    )
 }
 
 /// Parses arguments that begin with `audit`.

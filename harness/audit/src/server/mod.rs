@@ -3,6 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `options`, `audit` | what the user asks for, and the plans that follow from it |
+//! | `run` | chooses the kind of time, and hands the plans to the driver |
 //! | `assertions` | receives the assertions inside programs |
 //! | `codec` | the protocol between the audit and its clients |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
@@ -45,7 +46,8 @@ mod plan;
 mod plugins;
 mod real_time;
 mod retries;
-pub mod self_test;
+mod run;
+mod self_test;
 mod subject;
 mod violations;
 

@@ -17,7 +17,7 @@ use tribunal_engine::plan::nemesis::Capability;
 use tribunal_engine::run::assertions::AssertionKind;
 use tribunal_engine::search::sweep::Sweep;
 
-pub use super::controls::{Control, Trial};
+pub(super) use super::controls::{Control, Trial};
 use super::plan::Plan;
 use crate::Time;
 use crate::config::group::{Group, Probe};
@@ -105,7 +105,7 @@ impl From<Reason> for Outcome {
 }
 
 /// Runs the seeds of a trial until one is invalid.
-pub type RunTrial<'a> = dyn FnMut(Trial, Range<u64>) -> Sweep + 'a;
+pub(super) type RunTrial<'a> = dyn FnMut(Trial, Range<u64>) -> Sweep + 'a;
 
 /// Returns why some runs are not valid, if they are not.
 fn trouble(sweep: &Sweep) -> Option<Reason> {

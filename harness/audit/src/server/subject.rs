@@ -254,6 +254,10 @@ impl JudgedApart for Plan {
         unfinished::judge(self, seed, run)
     }
 
+    fn leading_arguments(&self) -> &[String] {
+        self.test.map_or(&[], |it| &it.arguments)
+    }
+
     fn has_copies(&self) -> bool {
         self.trial.is_none() && (self.has_probes() || !self.settings.output.exclusive.is_empty())
     }

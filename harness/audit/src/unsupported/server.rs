@@ -5,6 +5,9 @@ mod ablation;
 #[path = "../server/options.rs"]
 mod options;
 
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_session::Invocation;
+
 pub use self::ablation::{EvidenceSource, Technique};
 pub use self::options::{Options, SUBJECT_EXTENSIONS};
 pub use crate::config::built_in;
@@ -12,6 +15,7 @@ pub use crate::config::network_kind::NetworkKind;
 pub use crate::config::operations::operations;
 pub use crate::config::sql_isolation::SqlIsolation;
 pub use crate::config::topology::NODES_MAX;
+use crate::world::InnerRun;
 
 pub const TRIAL: &str = "try-namespaces";
 
@@ -33,4 +37,20 @@ pub fn has_namespaces(_: NetworkKind) -> Result<(), String> {
 
 pub fn try_namespaces(_: NetworkKind) -> Result<(), String> {
     unsupported()
+}
+
+const NEEDS_LINUX: &str = "audits of servers need Linux; use a container or a virtual machine";
+
+impl Options {
+    pub fn commands(&self) -> Vec<Vec<String>> {
+        Vec::new()
+    }
+
+    pub fn run(self, _: &Invocation) -> anyhow::Result<Exit> {
+        Err(Failure::unavailable(NEEDS_LINUX).into())
+    }
+
+    pub fn run_inner(self, _: &InnerRun) -> anyhow::Result<()> {
+        Err(Failure::unavailable(NEEDS_LINUX).into())
+    }
 }

@@ -56,6 +56,11 @@ pub trait JudgedApart: Subject {
         Outcomes::new(seed, history_of(run.events), cut_short(STOPPED.to_owned()))
     }
 
+    /// Returns the arguments that lead this program to the audit, if it is a [test binary](crate::embedded).
+    fn leading_arguments(&self) -> &[String] {
+        &[]
+    }
+
     /// Returns whether recovery is judged against [copies](super::copies).
     fn has_copies(&self) -> bool {
         false

@@ -5,6 +5,7 @@
 //! judges that file outside the world. Such a run takes a few real seconds for 30 virtual ones. It can be repeated
 //! exactly: the world's [`Recipe`] is kept, and `tribunal replay` uses it.
 
+pub mod child;
 pub mod copies;
 mod cpu;
 mod environment;
@@ -80,6 +81,9 @@ use value_probe::Probed;
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
 pub use versions::versions;
 
+/// The subfolder of a run folder for the data and the logs of nodes.
+pub const NODES: &str = "nodes";
+
 /// Measures the programs of worlds for a report.
 pub const PROGRAMS: Programs = Programs {
     versions,
@@ -105,6 +109,8 @@ pub struct InVirtualTime<E> {
     /// The virtual time after which a run is aborted.
     limit: Duration,
     call_budget: Option<u64>,
+    /// The arguments that lead this program to the audit.
+    arguments: Vec<String>,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
     tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
@@ -148,6 +154,7 @@ pub fn in_virtual_time<E: JudgedApart>(
             FreshCopy::Absent
         })),
         call_budget: plan.call_budget(),
+        arguments: plan.leading_arguments().to_vec(),
         value_limit: plan.value_limit(),
         probed: Arc::default(),
         audit: audit.clone(),
@@ -168,7 +175,7 @@ pub fn in_virtual_time<E: JudgedApart>(
 
 /// Returns the subfolder of a run folder that has the seeds of a workload.
 pub fn seeds_folder(run: &Path, workload: Option<&str>) -> PathBuf {
-    let nodes = run.join("nodes");
+    let nodes = run.join(NODES);
     let separate = workload.map(|name| nodes.join(name));
     separate.filter(|it| it.is_dir()).unwrap_or(nodes)
 }
@@ -346,7 +353,7 @@ impl<E: Subject> InVirtualTime<E> {
             self.limit
         };
 
-        let recipe = Recipe::new(run, seed, limit);
+        let recipe = Recipe::new(&self.arguments, run, seed, limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
         let needs_limit = is_warm
             && extras.script.is_none()

@@ -23,9 +23,9 @@ use super::script::second_part_after;
 use super::{snapshots, spool};
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short};
 use crate::interference::{Interference, killed_from_outside};
+use crate::node_files;
 use crate::platform::hosts::node_on;
 use crate::platform::pinned::Pinned;
-use crate::{embedded, node_files};
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
@@ -224,13 +224,6 @@ fn judge(recipe: &Recipe, folder: &Path, stop: &dyn Fn() -> bool) -> Result<(), 
     }
 }
 
-fn this_program() -> Result<Command, String> {
-    let program = std::env::current_exe().map_err(|error| error.to_string())?;
-    let mut command = Command::new(program);
-    command.args(embedded::host().map_or(&[][..], |test| &test.arguments));
-    Ok(command)
-}
-
 /// Returns the last line of a run's log.
 fn last_log_line(folder: &Path) -> String {
     let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
@@ -280,7 +273,7 @@ fn wait_for_end(
 /// Checks that this machine supports worlds, by running a small one. The error says what the machine would have to
 /// allow.
 pub fn can_run_worlds() -> Result<(), String> {
-    let tried = this_program()?.arg("world").output();
+    let tried = std::env::current_exe().and_then(|it| Command::new(it).arg("world").output());
     let tried = tried.map_err(|error| error.to_string())?;
     let stderr = String::from_utf8_lossy(&tried.stderr);
     // A full disk is no limit of the machine. The first world reports it, and the audit stays in its sandbox.

@@ -10,6 +10,7 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::plan::choices::SeedChoices;
+use tribunal_engine::plan::script::Script;
 use tribunal_engine::util::{log, secrets};
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
@@ -23,10 +24,8 @@ use super::moved::Moved;
 use super::script::SCRIPT_FILE;
 use super::{inputs, migration};
 use crate::config::environment::OWN;
-use crate::embedded;
 use crate::platform::folder::open_disk;
 use crate::timeline::JOURNAL;
-use tribunal_engine::plan::script::Script;
 
 /// The name of the recipe's file in the folder of a world.
 const FILE: &str = "world.json";
@@ -183,11 +182,16 @@ fn program_folders() -> Vec<PathBuf> {
 }
 
 impl Recipe {
-    /// Returns the recipe of a world in which this program makes a run.
-    pub(super) fn new(run: InnerRun, full_seed: u64, limit: Duration) -> io::Result<Self> {
+    /// Returns the recipe of a world in which this program makes a run, to which the `arguments` lead it.
+    pub(super) fn new(
+        arguments: &[String],
+        run: InnerRun,
+        full_seed: u64,
+        limit: Duration,
+    ) -> io::Result<Self> {
         Ok(Self {
             program: std::env::current_exe()?,
-            arguments: embedded::host().map_or(Vec::new(), |test| test.arguments.clone()),
+            arguments: arguments.to_vec(),
             directory: std::env::current_dir()?,
             seed: run.seed,
             full_seed: Some(full_seed),

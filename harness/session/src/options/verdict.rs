@@ -57,6 +57,10 @@ pub struct ReportOptions {
     /// Also print details and statistics
     #[arg(short, long, overrides_with = "quiet")]
     pub verbose: bool,
+
+    /// The file for the [`Outcome`](crate::outcome::Outcome), if another process waits for it
+    #[arg(skip)]
+    pub outcome: Option<PathBuf>,
 }
 
 /// The names of the verdicts in flags.
@@ -134,10 +138,6 @@ pub struct VerdictOptions {
     /// Stop shrinking a failure of real programs after this many runs [default for a server: 100 with --runs]
     #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS")]
     pub shrink_runs: Option<usize>,
-
-    /// Write the counts behind the verdict to this file, for a campaign (internal)
-    #[arg(long, value_name = "FILE", hide = true)]
-    pub subtotal: Option<PathBuf>,
 
     #[command(flatten)]
     pub regressions: RegressionOptions,

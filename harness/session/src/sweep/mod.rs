@@ -30,6 +30,7 @@ use tribunal_report::{Fact, Report, assertions, json, summary};
 
 use crate::invocation::CommandLine;
 use crate::options::{MessageFormat, OUT_DIR, SeedOptions, VerdictOptions};
+use crate::outcome::{Finding, Outcome, Summary};
 use crate::publish::{JsonOutput, publish, show};
 use crate::{Invocation, interrupt};
 use next::{can_help, next_flags, with_longer_runs};
@@ -42,7 +43,7 @@ pub const RUNS: &str = "live";
 
 /// A command that sweeps subjects over seeds.
 pub struct Session<'a> {
-    answer: &'a VerdictOptions,
+    verdict: &'a VerdictOptions,
     command: &'a CommandLine,
     name: String,
     folder: RunFolder,
@@ -71,27 +72,27 @@ pub struct Programs {
 impl<'a> Session<'a> {
     /// Creates the run folder, and records that the command has started. Its failures are kept under the name `test`.
     pub fn begin(
-        answer: &'a VerdictOptions,
+        verdict: &'a VerdictOptions,
         name: String,
         test: &str,
         invocation: &'a Invocation,
     ) -> anyhow::Result<Self> {
-        let regressions = Regressions::read(answer, Path::new(""), test)?;
-        Self::begin_in(None, answer, name, regressions, invocation)
+        let regressions = Regressions::read(verdict, Path::new(""), test)?;
+        Self::begin_in(None, verdict, name, regressions, invocation)
     }
 
     /// Records that the command has started, in the given run folder or in a new one.
     pub fn begin_in(
         directory: Option<PathBuf>,
-        answer: &'a VerdictOptions,
+        verdict: &'a VerdictOptions,
         name: String,
         regressions: Regressions,
         invocation: &'a Invocation,
     ) -> anyhow::Result<Self> {
         interrupt::listen()?;
-        let out = &answer.report.out;
+        let out = &verdict.report.out;
         let directory = directory.or_else(|| {
-            answer
+            verdict
                 .regressions
                 .replaying
                 .then(|| new_directory(out, &name))?
@@ -103,7 +104,7 @@ impl<'a> Session<'a> {
             &invocation.arguments,
             json!(invocation.flags),
         );
-        if answer.report.verbose {
+        if verdict.report.verbose {
             for (flag, set) in &invocation.flags {
                 note(&format!("{flag:<20} {:<24} {}", set.value, set.origin));
             }
@@ -111,7 +112,7 @@ impl<'a> Session<'a> {
 
         let mut events = EventLog::new(
             folder.path(),
-            answer.report.message_format == MessageFormat::Json,
+            verdict.report.message_format == MessageFormat::Json,
         );
         events.emit(&Event::Started {
             schema: SCHEMA,
@@ -119,7 +120,7 @@ impl<'a> Session<'a> {
             command: folder.arguments(),
         });
         Ok(Self {
-            answer,
+            verdict,
             command: &invocation.command,
             name,
             folder,
@@ -159,9 +160,9 @@ impl<'a> Session<'a> {
             options,
             requested: seeds.requested(options),
             kept: &self.regressions.kept,
-            shrink: self.answer.shrink_limits(),
+            shrink: self.verdict.shrink_limits(),
             first_failure_only: false,
-            accept_untested: &self.answer.accept_untested,
+            accept_untested: &self.verdict.accept_untested,
             interrupted: &INTERRUPTED,
         };
         let mut observer = Observer::new(&self, subjects, &test, what);
@@ -170,9 +171,6 @@ impl<'a> Session<'a> {
 
         let mut results = results?;
         results.conclusion.elapsed += self.earlier;
-        if let Some(path) = &self.answer.subtotal {
-            write_json(path, &Subtotal::of(subjects, &results))?;
-        }
         Ok(self.report(subjects, what, (seeds, options), &results, seen))
     }
 
@@ -184,7 +182,7 @@ impl<'a> Session<'a> {
         results: &Results,
         seen: Seen,
     ) -> Exit {
-        let flags = &self.answer.report;
+        let flags = &self.verdict.report;
         let (conclusion, first) = (
             &results.conclusion,
             results.found.first().map(|it| &it.finding),
@@ -194,6 +192,8 @@ impl<'a> Session<'a> {
             .iter()
             .map(|it| self.explain(it, subjects[it.plan], results));
         let (failures, findings): (Vec<_>, Vec<_>) = explained.unzip();
+
+        self.store_outcome(subjects, results, &failures, &findings);
 
         let mut report = report_of(results, &self.name, what, failures);
         if results.has_swept {
@@ -231,7 +231,7 @@ impl<'a> Session<'a> {
             kept(self.keep_run(*subject, seed, first.map(|it| &it.run), options.run_limit));
         }
 
-        let exit = self.answer.exit(conclusion);
+        let exit = self.verdict.exit(conclusion);
         let recording = first.and_then(|it| it.artifacts.recording.as_deref());
         let ending = Ending {
             verdict: &json_of(results, what, &report, &findings),
@@ -255,6 +255,38 @@ impl<'a> Session<'a> {
         }
         show(flags, &report);
         exit
+    }
+
+    /// Writes the outcome, if another process waits for it. Each of the `failures` has its JSON in `details`.
+    fn store_outcome(
+        &self,
+        subjects: &[&dyn Subject],
+        results: &Results,
+        failures: &[Explanation<'_>],
+        details: &[Value],
+    ) {
+        let Some(path) = &self.verdict.outcome else {
+            return;
+        };
+
+        let findings = results.found.iter().zip(failures).zip(details);
+        let findings = findings.map(|((Found { finding, .. }, failure), json)| {
+            let stored = Finding {
+                violated: finding.run.violated.clone(),
+                seed: Some(finding.run.seed),
+                seeds: finding.seeds.clone(),
+                seed_command: Some(finding.command.clone()),
+                ..Finding::of(failure, json)
+            };
+            stored.with_files(&self.folder.failure_path(&failure.id))
+        });
+
+        let outcome = Outcome {
+            conclusion: Summary::of_sweep(results),
+            findings: findings.collect(),
+            subtotal: Some(json!(Subtotal::of(subjects, results))),
+        };
+        kept(Outcome::write(Ok(&outcome), path));
     }
 
     /// Explains a finding and stores its files. Also returns it as JSON.
@@ -296,7 +328,7 @@ impl<'a> Session<'a> {
             .more_links
             .push(Fact::new("all flags", &finding.command));
         if finding.is_grouped && found.entry.is_none() && !is_test {
-            let is_usual = self.answer.out == Path::new(OUT_DIR);
+            let is_usual = self.verdict.out == Path::new(OUT_DIR);
             let name = if is_usual {
                 failure.id.clone()
             } else {

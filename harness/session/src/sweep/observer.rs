@@ -82,7 +82,7 @@ impl<'a> Observer<'a> {
             budget: test.options.budget,
             events: command.events.borrow_mut(),
             status: StatusFile::begin(command.directory(), what, runs, test.options),
-            progress: Progress::without_end(command.answer.quiet),
+            progress: Progress::without_end(command.verdict.quiet),
             has_seen_unknown: false,
             seen: Seen::default(),
         }
@@ -96,7 +96,7 @@ impl<'a> Observer<'a> {
 
 impl Listener for Observer<'_> {
     fn notify(&mut self, phase: Phase<'_>) {
-        let answer = self.command.answer;
+        let answer = self.command.verdict;
         let invalid = |seed| {
             format!(
                 "{} {}  seed {seed}",
@@ -167,7 +167,7 @@ impl Listener for Observer<'_> {
         progress.at(totals.runs, totals.failing());
         let drawn = drawn_flags(description, ended.run.seed);
         events.emit(&event_of(description, &drawn, ended));
-        if self.command.answer.verbose {
+        if self.command.verdict.verbose {
             progress.aside(|| note(&line_of(&drawn, ended)));
         }
         let Ok(outcomes) = &ended.outcomes else {

@@ -34,8 +34,8 @@ pub struct Regressions {
 
 impl Regressions {
     /// Reads the entries of a test. Unless the user names another, the file is in `folder`.
-    pub fn read(answer: &VerdictOptions, folder: &Path, test: &str) -> Result<Self, Failure> {
-        let flags = &answer.regressions;
+    pub fn read(verdict: &VerdictOptions, folder: &Path, test: &str) -> Result<Self, Failure> {
+        let flags = &verdict.regressions;
         let is_off = flags.file.as_deref() == Some(Path::new("off"));
         let path = flags
             .file
@@ -81,7 +81,7 @@ impl Regressions {
             entries,
             subject_file: None,
             nearby_runs: flags.nearby_runs.map(usize::from),
-            refines: flags.replaying && answer.shrink != Effort::Off,
+            refines: flags.replaying && verdict.shrink != Effort::Off,
         };
         Ok(Self {
             path,
@@ -93,11 +93,11 @@ impl Regressions {
 
     /// Returns whether that file has an accepted failure of any test.
     pub fn accept_any(
-        answer: &VerdictOptions,
+        verdict: &VerdictOptions,
         folder: &Path,
         is_wanted: fn(&Regression) -> bool,
     ) -> bool {
-        let path = answer
+        let path = verdict
             .regressions
             .file
             .clone()

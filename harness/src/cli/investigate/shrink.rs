@@ -248,15 +248,15 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     job.environment = environment;
     job.seeds.seed = Some(seed);
     job.workload = Some(workload);
-    job.answer.shrink = Effort::On;
+    job.verdict.shrink = Effort::On;
     let has_budget = !resolved.is_default("budget");
-    job.answer.shrink_budget = has_budget.then_some(args.budget);
-    job.answer.shrink_runs = args.shrink_runs;
+    job.verdict.shrink_budget = has_budget.then_some(args.budget);
+    job.verdict.shrink_runs = args.shrink_runs;
     job.parallel_runs = args.jobs;
-    job.answer.regressions.file = None;
-    job.answer.regressions.shrunk = is_shrunk.then_some(entry);
+    job.verdict.regressions.file = None;
+    job.verdict.regressions.shrunk = is_shrunk.then_some(entry);
     job.report_to(&args.report)?;
-    job.answer.report.expect = None;
+    job.verdict.report.expect = None;
 
     match job.run_in(process)? {
         Exit::Invalid => Ok(exit_code(args, resolved)),

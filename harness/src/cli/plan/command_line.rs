@@ -29,7 +29,6 @@ const SWEEP_FLAGS: &[&str] = &[
     "shrink",
     "shrink-budget",
     "shrink-runs",
-    "subtotal",
     "test-count",
     "verbose",
 ];

@@ -3,8 +3,8 @@
 //! For example, `shrink` reads the plan of a world, and adds that world's seed and its own `--budget`. A child is needed
 //! because a test has its own working directory and environment, and may start itself again in namespaces.
 
-use std::path::{Path, absolute};
-use std::process::Command;
+use std::path::{Path, PathBuf, absolute};
+use std::process::{Command, Output, Stdio};
 
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
@@ -13,18 +13,23 @@ use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::SortedMap;
+use tribunal_report::directory::kept;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_session::files::keepable::folder_of;
 use tribunal_session::invocation::Origin;
 use tribunal_session::options::{ReportOptions, SeedOptions, VerdictOptions};
+use tribunal_session::outcome::Outcome;
 use tribunal_session::{Invocation, interrupt};
 
 use super::audit::AuditPlan;
 use super::{explore, simulate};
-use crate::cli::{CliCommand, Resolved, parse_words};
+use crate::cli::run::campaign::plan::Defaults;
+use crate::cli::{CliCommand, Resolved, parse_pinned};
 
 /// The internal command that runs a [`Job`].
 pub(crate) const RUN_JOB: &str = "run-job";
+
+const NOT_A_TEST: &str = "the stored command must be `audit`, `simulate` or `explore`";
 
 /// The exit codes of a command, from the best to the worst.
 pub(crate) const EXITS: [Exit; 10] = [
@@ -42,10 +47,10 @@ pub(crate) const EXITS: [Exit; 10] = [
 
 #[derive(Serialize, Deserialize)]
 enum Source {
-    /// A serialized [`AuditPlan`].
+    /// The options that a world has stored.
     Plan(Json),
-    /// The arguments in a regression file.
-    Command(Vec<String>),
+    /// The arguments in a regression file or a campaign. A campaign also has the defaults of their flags.
+    Command(Vec<String>, Option<Defaults>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +58,7 @@ pub(crate) struct Job {
     source: Source,
     pub(crate) seeds: SeedOptions,
     /// The flags for the report. Unless they name a regression file, the test keeps its own.
-    pub(crate) answer: VerdictOptions,
+    pub(crate) verdict: VerdictOptions,
     /// Overrides for the parameters of the subject.
     pub(crate) parameters: Vec<(String, String)>,
     /// The index of the only workload to run.
@@ -62,6 +67,8 @@ pub(crate) struct Job {
     pub(crate) parallel_runs: Option<u16>,
     /// The variables of its worlds, if they must repeat a recorded run.
     pub(crate) environment: Option<Environment>,
+    /// The file from which the search of a server continues, and to which it adds.
+    pub(crate) corpus: Option<PathBuf>,
     needs_virtual_time: bool,
     /// The command line and the flags of the parent, which the run folder records.
     arguments: Vec<String>,
@@ -69,28 +76,47 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    fn new(source: Source, answer: VerdictOptions, parent: &Resolved) -> Self {
+    fn new(source: Source, verdict: VerdictOptions, parent: &Resolved) -> Self {
         Self {
             source,
             seeds: SeedOptions::default(),
-            answer,
+            verdict,
             parameters: Vec::new(),
             workload: None,
             parallel_runs: None,
             environment: None,
+            corpus: None,
             needs_virtual_time: false,
             arguments: parent.arguments.clone(),
             flags: parent.flags.clone(),
         }
     }
 
-    /// Returns the job that runs a whole audit.
-    pub(crate) fn of_plan(mut plan: AuditPlan, resolved: &Resolved) -> Result<Self> {
-        let source = Source::Plan(plan.clone().into_json(&resolved.command)?);
-        let (seeds, answer) = plan.sweep_mut();
+    /// Returns the job that runs a command of a campaign, with the seeds and the output that the command asks for.
+    pub(crate) fn of_command(words: Vec<String>, defaults: Option<Defaults>) -> Result<Self> {
+        let (cli, resolved) = parse_pinned(&words, defaults.as_ref())?;
+        let (seeds, verdict) = match cli.command {
+            CliCommand::Audit(mut args) => {
+                let (seeds, verdict) = args.plan.sweep_mut();
+                (seeds.clone(), verdict.clone())
+            }
+            CliCommand::Simulate(args) => (args.seeds, args.verdict),
+            CliCommand::Explore(args) => {
+                let report = args.report.clone();
+                (
+                    SeedOptions::default(),
+                    VerdictOptions {
+                        report,
+                        ..VerdictOptions::default()
+                    },
+                )
+            }
+            _ => return Err(Failure::usage(NOT_A_TEST).into()),
+        };
+
         Ok(Self {
-            seeds: seeds.clone(),
-            ..Self::new(source, answer.clone(), resolved)
+            seeds,
+            ..Self::new(Source::Command(words, defaults), verdict, &resolved)
         })
     }
 
@@ -117,7 +143,7 @@ impl Job {
         parent: &Resolved,
     ) -> Result<(Self, Command)> {
         let words = shell_words::split(&entry.command).map_err(Failure::usage)?;
-        let mut job = Self::new(Source::Command(words), parent.configured()?, parent);
+        let mut job = Self::new(Source::Command(words, None), parent.configured()?, parent);
         job.needs_virtual_time = entry.script.is_some();
 
         let mut process = Command::new(std::env::current_exe()?);
@@ -129,13 +155,13 @@ impl Job {
     /// Runs only the failures in a regression file.
     pub(crate) fn only_kept(&mut self, file: &Path) -> Result<()> {
         self.seeds.runs = Some(0);
-        self.answer.regressions.file = Some(absolute(file)?);
+        self.verdict.regressions.file = Some(absolute(file)?);
         Ok(())
     }
 
     /// Reports as the parent would.
     pub(crate) fn report_to(&mut self, report: &ReportOptions) -> Result<()> {
-        self.answer.report = ReportOptions {
+        self.verdict.report = ReportOptions {
             out: absolute(&report.out)?,
             junit: report.junit.as_ref().map(absolute).transpose()?,
             ..report.clone()
@@ -144,7 +170,7 @@ impl Job {
     }
 
     /// Returns the arguments with which this program runs the job.
-    pub(crate) fn arguments(&self) -> Result<[String; 2], Failure> {
+    fn arguments(&self) -> Result<[String; 2], Failure> {
         let json = serde_json::to_string(self).map_err(Failure::usage)?;
         Ok([RUN_JOB.to_owned(), json])
     }
@@ -165,16 +191,39 @@ impl Job {
         exit.with_context(|| format!("the test has ended with {status}"))
     }
 
+    /// Runs the job in a child process with a `folder` for its files. Returns what it has printed,
+    /// and its outcome or the error that has ended it.
+    pub(crate) fn run_quietly(
+        mut self,
+        mut process: Command,
+        folder: &Path,
+    ) -> Result<(Output, Result<Outcome, String>)> {
+        let file = folder.join("outcome.json");
+        self.verdict.report.out = folder.join("out");
+        self.verdict.report.outcome = Some(file.clone());
+
+        process.args(self.arguments()?).stdin(Stdio::null());
+        let output = interrupt::output(&mut process, folder)?;
+        let ended = || Err(format!("its command ended with {}", output.status));
+        let outcome = Outcome::read(&file).unwrap_or_else(ended);
+        Ok((output, outcome))
+    }
+
     /// Runs the job in this process.
     pub(crate) fn run(self) -> Result<Exit> {
-        let words = match &self.source {
+        let file = self.verdict.outcome.clone();
+        self.run_source().inspect_err(|error| {
+            if let Some(file) = &file {
+                let why = secrets::hide(&format!("{error:#}")).into_owned();
+                kept(Outcome::write(Err(why), file));
+            }
+        })
+    }
+
+    fn run_source(self) -> Result<Exit> {
+        let (words, defaults) = match &self.source {
             Source::Plan(json) => {
-                let (plan, mut command) = AuditPlan::from_json(json)?;
-                command.test = tribunal_audit::embedded::host().map(|it| {
-                    tribunal_session::invocation::RustTest {
-                        name: it.test.clone(),
-                    }
-                });
+                let (plan, command) = AuditPlan::from_json(json)?;
                 let resolved = Resolved(Invocation {
                     flags: self.flags.clone(),
                     arguments: self.arguments.clone(),
@@ -182,31 +231,28 @@ impl Job {
                 });
                 return self.run_audit(plan, resolved);
             }
-            Source::Command(words) => words,
+            Source::Command(words, defaults) => (words, defaults),
         };
 
-        let (cli, mut resolved) = parse_words(renamed::arguments(words))?;
+        let (cli, mut resolved) = parse_pinned(&renamed::arguments(words), defaults.as_ref())?;
         resolved.arguments.clone_from(&self.arguments);
         match cli.command {
             CliCommand::Audit(args) => self.run_audit(args.plan, resolved),
             CliCommand::Simulate(mut args) => {
                 args.plan.set.extend_from_slice(&self.parameters);
-                self.apply((&mut args.seeds, &mut args.answer), &mut resolved);
+                self.apply((&mut args.seeds, &mut args.verdict), &mut resolved);
                 simulate::run(&args, &resolved)
             }
             CliCommand::Explore(mut args) if self.parameters.is_empty() => {
-                args.report = self.answer.report;
-                args.accept_untested.extend(self.answer.accept_untested);
+                args.report = self.verdict.report;
+                args.accept_untested.extend(self.verdict.accept_untested);
                 explore::run(&args, &resolved)
             }
             CliCommand::Explore(_) => Err(Failure::usage(
                 "--set does not apply to a kept exploration; edit its command",
             )
             .into()),
-            _ => Err(
-                Failure::usage("the stored command must be `audit`, `simulate` or `explore`")
-                    .into(),
-            ),
+            _ => Err(Failure::usage(NOT_A_TEST).into()),
         }
     }
 
@@ -223,6 +269,9 @@ impl Job {
         if let Some(jobs) = self.parallel_runs {
             plan.set_jobs(jobs);
         }
+        if let (AuditPlan::File(args), Some(corpus)) = (&mut plan, &self.corpus) {
+            args.options.corpus = Some(corpus.clone());
+        }
         plan.set(&self.parameters)?;
         self.apply(plan.sweep_mut(), &mut resolved);
         plan.run(&resolved)
@@ -230,7 +279,7 @@ impl Job {
 
     fn apply(
         mut self,
-        (seeds, answer): (&mut SeedOptions, &mut VerdictOptions),
+        (seeds, verdict): (&mut SeedOptions, &mut VerdictOptions),
         resolved: &mut Resolved,
     ) {
         for (name, value) in &self.parameters {
@@ -238,10 +287,10 @@ impl Job {
                 .command
                 .push("set", Some(format!("{name}={value}")));
         }
-        if self.answer.regressions.file.is_none() {
-            self.answer.regressions.file = answer.regressions.file.take();
+        if self.verdict.regressions.file.is_none() {
+            self.verdict.regressions.file = verdict.regressions.file.take();
         }
         *seeds = self.seeds;
-        *answer = self.answer;
+        *verdict = self.verdict;
     }
 }

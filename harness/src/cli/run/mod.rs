@@ -8,4 +8,3 @@ pub(crate) mod job;
 pub mod mutation;
 pub(crate) mod simulate;
 pub(crate) mod spread;
-pub(crate) mod world;

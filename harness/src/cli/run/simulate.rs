@@ -78,7 +78,7 @@ pub(crate) struct Args {
     export_events: Option<PathBuf>,
 
     #[command(flatten)]
-    pub(super) answer: VerdictOptions,
+    pub(super) verdict: VerdictOptions,
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
@@ -108,19 +108,19 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let options = sweep::Options {
         jobs: jobs(args.jobs.or(default_jobs)),
         twice_every: args.check_determinism,
-        ..seeds.sweep(default_seeds, args.run_timeout + run_time, &args.answer)?
+        ..seeds.sweep(default_seeds, args.run_timeout + run_time, &args.verdict)?
     };
 
     let what = described(&plans, args.plan.runtime, resolved);
     if let Some(folder) = &args.export_events {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
-        let session = Session::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
+        let session = Session::begin(&args.verdict, name, plans[0].protocol.name, resolved)?;
         let exit = session.run(&erased(&subjects), &what, &seeds, &options)?;
         subjects.into_iter().try_for_each(Exporting::finish)?;
         return Ok(exit);
     }
 
-    let session = Session::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
+    let session = Session::begin(&args.verdict, name, plans[0].protocol.name, resolved)?;
     if !is_live {
         return session.run(&erased(&plans), &what, &seeds, &options);
     }

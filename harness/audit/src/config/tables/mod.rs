@@ -465,9 +465,6 @@ impl Tables {
     }
 
     pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
-        if let Some(test) = crate::embedded::host() {
-            return Ok(vec![test.workload]);
-        }
         if !self.has_client() {
             return Ok(vec![&NO_CLIENTS]);
         }

@@ -1,7 +1,7 @@
 //! Turns the options of an audit into plans.
 //!
 //! ```text
-//! let audit = Audit::new(options, folder)?;            // reads the subject, and checks the options
+//! let audit = Audit::new(options)?;                    // reads the subject, and checks the options
 //! let clock = audit.clock()?;                          // virtual time if possible
 //! let machine = audit.prepare_machine(&clock)?;        // may start the program again, in namespaces
 //! let plans = audit.plans(&clock, &machine, runs)?;    // one for each workload
@@ -16,7 +16,6 @@ mod subject;
 #[cfg(test)]
 pub(super) mod tests;
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,9 +43,9 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Reads the subject, and loads its images and test templates. A built-in server is written to `unpacked`.
-    pub fn new(options: Options, unpacked: &Path) -> Result<Self, Failure> {
-        let settings = options.settings(unpacked)?;
+    /// Reads the subject, and loads its images and test templates.
+    pub fn new(options: Options) -> Result<Self, Failure> {
+        let settings = options.settings()?;
         Self::with_settings(options, settings)
     }
 

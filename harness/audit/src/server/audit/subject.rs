@@ -12,10 +12,13 @@ use crate::server::options::SUBJECT_EXTENSIONS;
 use crate::server::{Options, Settings, built_in, is_url};
 
 impl Options {
-    /// Reads the subject, and sets its parameters. The files of a built-in server or a URL are written to `unpacked`.
-    pub(super) fn settings(&self, unpacked: &Path) -> Result<Settings, Failure> {
-        let (path, preset) = self.subject(unpacked)?;
+    /// Reads the subject, and sets its parameters. The files of a built-in server or a URL are written beside the run folders.
+    pub(super) fn settings(&self) -> Result<Settings, Failure> {
+        let (path, preset) = self.subject(&self.verdict.report.out.join("subjects"))?;
         let mut settings = Settings::read(&path, &self.set)?;
+        if let Some(test) = self.test {
+            settings.workloads = vec![test.workload];
+        }
         let given = self.set.iter().map(|(name, value)| (&**name, &**value));
         for (name, value) in preset.into_iter().chain(given) {
             settings.set(name, value).map_err(Failure::usage)?;
@@ -24,8 +27,8 @@ impl Options {
     }
 
     /// Returns the commands of the subject's programs, as far as they are known before a run, and its images.
-    pub fn commands(&self, unpacked: &Path) -> Vec<Vec<String>> {
-        let of_subject = self.settings(unpacked).map(|it| it.commands());
+    pub fn commands(&self) -> Vec<Vec<String>> {
+        let of_subject = self.settings().map(|it| it.commands());
         let images = self.image.iter().map(|it| vec![String::new(), it.clone()]);
         of_subject.into_iter().flatten().chain(images).collect()
     }

@@ -10,7 +10,7 @@ use tribunal_engine::investigate::Effort;
 use tribunal_report::exit::Failure;
 use tribunal_session::files::keepable::{Keepable, REPLAYED};
 use tribunal_session::files::scratch::scratch_folder;
-use tribunal_session::files::{REGRESSION_FILE, WORLD_FILE, subfolders};
+use tribunal_session::files::{REGRESSION_FILE, WORLD_FILE};
 use tribunal_session::options::VerdictOptions;
 
 use crate::cli::Resolved;
@@ -28,11 +28,10 @@ pub(super) fn add_entry(folder: &Path, resolved: &Resolved) -> Result<()> {
     let (mut job, mut process) = Job::of_world(recorded, resolved)?;
     let out = scratch_folder()?;
     job.workload = Some(workload);
-    job.answer = VerdictOptions {
+    job.verdict = VerdictOptions {
         shrink: Effort::Off,
         ..VerdictOptions::default()
     };
-    out.path().clone_into(&mut job.answer.report.out);
 
     // The seed alone would not repeat a shrunk run.
     let replayed = Keepable::read(&folder.join(REPLAYED));
@@ -42,21 +41,17 @@ pub(super) fn add_entry(folder: &Path, resolved: &Resolved) -> Result<()> {
         job.seeds.seed = Some(seed);
     }
     process.env_remove("GITHUB_STEP_SUMMARY");
-    let output = process.args(job.arguments()?).output()?;
-
-    let failures = subfolders(&out.path().join("latest/failures"));
-    let mut found = failures
-        .iter()
-        .find_map(|it| Keepable::read(it))
-        .ok_or_else(|| {
-            let printed = [output.stdout, output.stderr].concat();
-            let printed = String::from_utf8_lossy(&printed);
-            Failure::usage(format!(
-                "{}: its audit shows no new failure: {}",
-                folder.display(),
-                printed.lines().next().unwrap_or_default()
-            ))
-        })?;
+    let (output, outcome) = job.run_quietly(process, out.path())?;
+    let mut failures = outcome.into_iter().flat_map(|it| it.findings);
+    let mut found = failures.find_map(|it| it.regression).ok_or_else(|| {
+        let printed = [output.stdout, output.stderr].concat();
+        let printed = String::from_utf8_lossy(&printed);
+        Failure::usage(format!(
+            "{}: its audit shows no new failure: {}",
+            folder.display(),
+            printed.lines().next().unwrap_or_default()
+        ))
+    })?;
     if let Some(replayed) = replayed {
         found.destination = replayed.destination;
     }

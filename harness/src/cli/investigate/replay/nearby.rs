@@ -56,10 +56,12 @@ impl Rerun<'_> {
         let args = self.args;
         job.only_kept(file)?;
         job.report_to(&args.report)?;
-        job.answer.regressions.replaying = keeps_latest(&args.report.out, file);
-        job.answer.regressions.nearby_runs =
-            args.nearby_runs.or(job.answer.regressions.nearby_runs);
-        job.answer.accept_untested.clone_from(&args.accept_untested);
+        job.verdict.regressions.replaying = keeps_latest(&args.report.out, file);
+        job.verdict.regressions.nearby_runs =
+            args.nearby_runs.or(job.verdict.regressions.nearby_runs);
+        job.verdict
+            .accept_untested
+            .clone_from(&args.accept_untested);
         if self.resolved.is_typed("set") {
             job.parameters.extend_from_slice(&args.plan.set);
         }

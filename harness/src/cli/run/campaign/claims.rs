@@ -1,14 +1,12 @@
 //! Combines the claims of a campaign's searches.
 
-use serde_json::Value as Json;
 use tribunal_checkers::Answer;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_exploration::ShardSummary;
 use tribunal_histories::SortedMap;
 use tribunal_report::Report;
 use tribunal_report::claim::{Claim, smoke_test};
-
-use super::limits::field;
+use tribunal_session::outcome::Summary;
 
 /// The claim of each setting. Shards of earlier releases have none.
 #[derive(Clone, Debug, Default)]
@@ -22,13 +20,12 @@ pub(super) struct Claims {
 }
 
 impl Claims {
-    /// Adds the claim in the conclusion of a part.
-    pub(super) fn add(&mut self, cell: usize, conclusion: &Json) {
-        if let Some(claim) = field(conclusion, "claim") {
+    /// Adds the claim of a part.
+    pub(super) fn add(&mut self, cell: usize, summary: &Summary) {
+        if let Some(claim) = summary.claim.clone() {
             self.whole.entry(cell).or_insert(claim);
-            self.states
-                .extend(conclusion["states"].as_u64().map(|it| (cell, it)));
-        } else if let Some(claim) = field(conclusion, "shard_claim") {
+            self.states.extend(summary.states.map(|it| (cell, it)));
+        } else if let Some(claim) = summary.shard_claim.clone() {
             self.divided.entry(cell).or_default().add_shard(claim);
         }
     }

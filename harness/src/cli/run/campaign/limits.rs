@@ -1,16 +1,13 @@
 //! What the parts of a campaign have left untested, and what their faults did.
 
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-use serde_json::Value as Json;
 use tribunal_engine::conclude::{Caveat, Conclusion, Decision, Doubt, Findings};
-use tribunal_engine::judge::evidence::{Evidence, Omission};
+use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
-use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::DisabledFaults;
 use tribunal_histories::SortedSet;
 use tribunal_report::json::untested;
 use tribunal_report::summary::reason;
+use tribunal_session::outcome::Summary;
 
 /// The conclusions of all settings together. Each was decided with its own `--accept-untested`.
 #[derive(Clone, Debug, Default)]
@@ -24,11 +21,6 @@ pub(super) struct Limits {
     pub(super) untested: SortedSet<String>,
     /// The faults that each setting has left out.
     disabled: Vec<Option<DisabledFaults>>,
-}
-
-/// Reads a field of a conclusion. Those of earlier releases lack some.
-pub(super) fn field<T: DeserializeOwned + Default>(conclusion: &Json, name: &str) -> T {
-    T::deserialize(&conclusion[name]).unwrap_or_default()
 }
 
 impl Limits {
@@ -67,27 +59,25 @@ impl Limits {
         (!common.names.is_empty()).then_some(common)
     }
 
-    /// Adds the `verdict.json` of a part without counts: an exploration, or a shard of an earlier release.
-    pub(super) fn add_stored(&mut self, conclusion: &Json) {
+    /// Adds a part without counts: an exploration, or a shard of an earlier release.
+    pub(super) fn add_summary(&mut self, summary: &Summary) {
         self.evidence.add(&Evidence {
-            effects: field(conclusion, "effects"),
-            events: field(conclusion, "protocol_events"),
-            error_lines: field(conclusion, "error_lines"),
+            effects: summary.effects.clone(),
+            events: summary.protocol_events.clone(),
+            error_lines: summary.error_lines.clone(),
             ..Evidence::default()
         });
 
-        let omissions: Vec<Json> = field(conclusion, "omissions");
-        let omissions = omissions.iter().flat_map(Omission::deserialize);
-        let mut doubts = Vec::from_iter(omissions.map(Doubt::Omitted));
-        let mut others: Vec<String> = field(conclusion, "untested");
-        others.retain(|text| doubts.iter().all(|it| reason(it) != *text));
-        self.untested.extend(others);
+        let mut doubts = Vec::from_iter(summary.omissions.iter().cloned().map(Doubt::Omitted));
+        let is_other = |text: &&String| doubts.iter().all(|it| reason(it) != **text);
+        self.untested
+            .extend(summary.untested.iter().filter(is_other).cloned());
 
-        let accepted: Vec<Topic> = field(conclusion, "accepted");
-        for &topic in &accepted {
+        let accepted = &summary.accepted;
+        for &topic in accepted {
             let unmet = Unmet::new(Obligation::Shards { topic }, Cause::NoEvidence);
             doubts.push(Doubt::Unmet(unmet));
         }
-        self.add_decision(Findings::of_checks(1).doubting(doubts).decide(&accepted));
+        self.add_decision(Findings::of_checks(1).doubting(doubts).decide(accepted));
     }
 }

@@ -21,29 +21,23 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::summary::reason;
 use tribunal_report::{Report, escape};
 use tribunal_session::files::outputs;
+use tribunal_session::outcome::{Outcome, StoredFailure, Totals};
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 
 use super::claims::Claims;
-use super::limits::{Limits, field};
+use super::limits::Limits;
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
-use super::shard::{self, FindingResult, PartResult};
-use super::sums;
-
-/// The numbers in `verdict.json` that say how much was done, and their names for people.
-const COUNTS: [(&str, &str); 3] = [
-    ("/runs", "run"),
-    ("/operations/ok", "successful operation"),
-    ("/packets", "message"),
-];
+use super::shard::{self, PartResult};
+use super::test::Test;
 
 #[derive(Clone, Debug, Serialize)]
 struct MergedFailure {
     /// How many seeds fail in this way, and the first of them.
     seeds: u64,
     first: u64,
-    shortest: FindingResult,
+    shortest: StoredFailure,
 }
 
 /// The combined results, as `merged.json` has them.
@@ -51,7 +45,7 @@ struct MergedFailure {
 pub(super) struct Merged {
     pub(super) missing: Numbers,
     /// Everything that runs count, added up.
-    totals: Json,
+    totals: Totals,
     failures: SortedMap<String, MergedFailure>,
     /// The reasons why parts have no answer.
     unknown: SortedSet<String>,
@@ -97,16 +91,17 @@ const MERGED: Mark = Mark {
 };
 
 /// Returns the length of a failure's trace. If there is no trace, failures are compared by their first seed.
-fn length(found: &FindingResult) -> (usize, u64) {
+fn length(found: &StoredFailure) -> (usize, u64) {
     let trace = found.trace.as_ref();
     let steps = trace.map_or(usize::MAX, |trace| trace.lines().count());
-    (steps, found.finding["seed"].as_u64().unwrap_or(u64::MAX))
+    (steps, found.finding.seed.unwrap_or(u64::MAX))
 }
 
 impl Merged {
-    /// Reads and combines the files that exist.
+    /// Reads and combines the files that exist. `tests` has the options of each setting.
     pub(super) fn read(
         plan: &ShardPlan,
+        tests: &[Test],
         directory: &Path,
         purpose: Purpose,
     ) -> Result<Self, Failure> {
@@ -117,7 +112,7 @@ impl Merged {
         };
 
         let mut builds = Vec::new();
-        let mut subjects = Vec::from_iter(plan.cells.iter().map(|it| it.subject_digest()));
+        let mut subjects = Vec::from_iter(tests.iter().map(Test::subject_digest));
         for shard in 0..plan.shards {
             let Some(result) = shard::read(plan, directory, shard)? else {
                 merged.missing.insert(shard);
@@ -159,7 +154,7 @@ impl Merged {
         merged.check_builds(&builds)?;
         merged.conclude_sweeps(plan);
         if merged.missing.is_empty() {
-            merged.check_searches(plan)?;
+            merged.check_searches(tests)?;
             if merged.shown.is_empty() {
                 merged
                     .unknown
@@ -221,26 +216,26 @@ impl Merged {
     }
 
     /// Notes what no shard of a divided search has tested.
-    fn check_searches(&mut self, plan: &ShardPlan) -> Result<(), Failure> {
-        for (number, cell) in plan.cells.iter().enumerate() {
+    fn check_searches(&mut self, tests: &[Test]) -> Result<(), Failure> {
+        for (number, test) in tests.iter().enumerate() {
             let Some(all) = self.searches.get(&number) else {
                 continue;
             };
-            let args = cell.search()?;
+            let options = test.search()?;
             let cut = gap(all.has_judged, &all.silent);
             let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(&cut, why_cut(&cut))));
             doubts.extend(
                 all.tested
                     .as_ref()
-                    .and_then(|tested| args.unexercised(tested)),
+                    .and_then(|tested| options.unexercised(tested)),
             );
             if let Some(claim) = self.claims.divided.get(&number) {
-                doubts.extend(args.unused_bounds(claim));
+                doubts.extend(options.unused_bounds(claim));
             }
 
             let decision = Findings::of_checks(self.shards)
                 .doubting(doubts)
-                .decide(&args.accept_untested);
+                .decide(&options.accept_untested);
             self.unknown.extend(decision.doubts().iter().map(reason));
             self.limits.add_decision(decision);
         }
@@ -259,56 +254,56 @@ impl Merged {
     }
 
     fn add(&mut self, shard: usize, part: PartResult) {
-        let totals = &part.conclusion["totals"];
         let headline = part.text.lines().next().unwrap_or_default();
         let answer = part.answer();
-        if part.exit == 3 {
+        let Outcome {
+            conclusion,
+            findings,
+            subtotal,
+        } = part.outcome;
+        if part.exit == i32::from(Exit::Nondeterministic.code()) {
             self.is_nondeterministic = true;
-            self.differing
-                .extend(field::<Vec<Run>>(totals, "differing"));
+            self.differing.extend(conclusion.totals.differing());
         }
 
         // Probes and faults have static names, so the value from which they are read must never be freed.
-        let stored = part.subtotal.map(|it| &*Box::leak(Box::new(it)));
+        let stored = subtotal.map(|it| &*Box::leak(Box::new(it)));
         if let Some(Ok(subtotal)) = stored.map(Subtotal::deserialize) {
             self.subtotals.entry(part.cell).or_default().push(subtotal);
         } else {
             if answer == Answer::Unknown {
-                let why = part.conclusion["reasons"][0].as_str();
-                self.unknown
-                    .insert(why.unwrap_or(headline.trim()).to_owned());
+                let why = conclusion
+                    .reasons
+                    .first()
+                    .map_or(headline.trim(), String::as_str);
+                self.unknown.insert(why.to_owned());
             }
-            self.limits.add_stored(&part.conclusion);
+            self.limits.add_summary(&conclusion);
         }
 
-        for standing in field::<Vec<Standing>>(&part.conclusion, "regressions") {
-            self.add_standing(standing);
+        for standing in &conclusion.regressions {
+            self.add_standing(standing.clone());
         }
-
-        self.claims.add(part.cell, &part.conclusion);
+        self.claims.add(part.cell, &conclusion);
         if let Some(share) = &part.share {
             self.add_share(part.cell, share);
         }
 
         let shown = self.shown.entry(part.cell).or_default();
-        for point in coverage(totals) {
+        for point in conclusion.totals.coverage() {
             let first = shown.entry(point).or_insert(shard);
             *first = shard.min(*first);
         }
+        self.totals.add(&conclusion.totals);
 
-        sums::add(&mut self.totals, totals);
-        if part.findings.is_empty() && answer == Answer::Invalid {
+        if findings.is_empty() && answer == Answer::Invalid {
             // Shards of earlier releases have only the text of a search.
-            let found = FindingResult {
-                finding: json!({"sentence": headline, "seeds": []}),
-                ..FindingResult::default()
-            };
+            let mut found = StoredFailure::default();
+            headline.clone_into(&mut found.finding.sentence);
             self.fail(part.cell.to_string(), found);
         }
-
-        for found in part.findings {
-            let fingerprint = found.finding["fingerprint"].as_str().unwrap_or_default();
-            self.fail(fingerprint.to_owned(), found);
+        for found in findings {
+            self.fail(found.finding.fingerprint.clone(), found);
         }
     }
 
@@ -326,9 +321,9 @@ impl Merged {
         }
     }
 
-    fn fail(&mut self, fingerprint: String, found: FindingResult) {
-        let seeds = found.finding["seeds"].as_array().map_or(1, Vec::len);
-        let first = found.finding["seed"].as_u64().unwrap_or_default();
+    fn fail(&mut self, fingerprint: String, found: StoredFailure) {
+        let seeds = found.finding.seeds.len();
+        let first = found.finding.seed.unwrap_or_default();
         let known = self.failures.entry(fingerprint).or_insert(MergedFailure {
             seeds: 0,
             first,
@@ -412,7 +407,7 @@ impl Merged {
     }
 
     pub(super) fn runs(&self) -> u64 {
-        self.totals["runs"].as_u64().unwrap_or_default()
+        self.totals.runs().unwrap_or_default()
     }
 
     /// Returns the content of `merged.json` on one line, with the verdict.
@@ -445,17 +440,23 @@ impl Merged {
             report.add_fact("untested", untested.join(", "));
         }
 
-        let counts = COUNTS
-            .iter()
-            .filter_map(|(path, noun)| Some(counted(self.totals.pointer(path)?.as_u64()?, noun)));
-        let counts: Vec<_> = counts.collect();
+        let counts = [
+            (self.totals.runs(), "run"),
+            (self.totals.successes(), "successful operation"),
+            (self.totals.messages(), "message"),
+        ];
+        let counts = Vec::from_iter(
+            counts
+                .iter()
+                .filter_map(|(count, noun)| Some(counted((*count)?, noun))),
+        );
         if !counts.is_empty() {
             report.add_fact("ran", counts.join(", "));
         }
         if let Some(disabled) = self.limits.disabled_faults() {
             report.add_disabled_faults(&disabled);
         }
-        let had_partitions = self.totals["faults"]["partition"].is_u64();
+        let had_partitions = self.totals.has_partitions();
         let evidence = &self.limits.evidence;
         report.add_effects(&self.decision(), evidence, had_partitions);
         report.add_hints(&evidence.error_lines);
@@ -489,11 +490,8 @@ impl Merged {
         let (place, program) = (shell_word(directory), program());
         for (fingerprint, failure) in &self.failures {
             let finding = &failure.shortest.finding;
-            let what = finding["sentence"]
-                .as_str()
-                .or(finding["headline"].as_str());
-            let mut text = escape::line(what.unwrap_or_default()).into_owned();
-            if finding["seed"].is_u64() {
+            let mut text = escape::line(&finding.sentence).into_owned();
+            if finding.seed.is_some() {
                 text += &format!(
                     " ({}, first: seed {})",
                     counted(failure.seeds, "run"),
@@ -516,7 +514,7 @@ impl Merged {
             }
 
             // A shard keeps no logs of an audit, so only its seed leads to the details.
-            if let Some(command) = finding["seed_command"].as_str() {
+            if let Some(command) = &finding.seed_command {
                 report.add_link("reproduce", command);
             }
             if failure.shortest.regression.is_some() {
@@ -556,18 +554,4 @@ impl Merged {
         write_json(&path, self)?;
         self.write_failures(directory)
     }
-}
-
-/// Returns what runs have shown: probes, remarks, and properties that were tested.
-fn coverage(totals: &Json) -> Vec<String> {
-    let mut points = Vec::new();
-    for field in ["notes", "exercised"] {
-        let counts = totals[field].as_object().into_iter().flatten();
-        let seen = counts.filter(|(_, count)| count.as_u64() != Some(0));
-        points.extend(seen.map(|(name, _)| name.clone()));
-    }
-    let probes = totals["probes"].as_array().into_iter().flatten();
-    let hit = probes.filter(|probe| probe["runs"].as_u64() != Some(0));
-    points.extend(hit.filter_map(|probe| Some(probe["probe"].as_str()?.to_owned())));
-    points
 }

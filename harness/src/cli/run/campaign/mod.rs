@@ -8,14 +8,16 @@
 //! The shards of a divided search run as workers where they can reach each other. They then need to run at the same time.
 
 mod claims;
+mod commands;
 mod limits;
 mod merged;
 mod numbers;
-mod plan;
+mod part;
+pub(crate) mod plan;
 mod programs;
 mod schedulers;
 mod shard;
-mod sums;
+mod test;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -170,14 +172,14 @@ struct ShardArgs {
 
 fn read(directory: &Path) -> Result<(ShardPlan, Merged), Failure> {
     let plan = ShardPlan::read(directory)?;
-    let merged = Merged::read(&plan, directory, Purpose::Report)?;
+    let merged = commands::merge(&plan, directory, Purpose::Report)?;
     Ok((plan, merged))
 }
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     match &args.command {
         CampaignCommand::Plan(args) => {
-            let plan = ShardPlan::new(&args.command, &args.grid, args.shards as usize, resolved)?;
+            let plan = commands::plan(&args.command, &args.grid, args.shards as usize, resolved)?;
             begin(&plan, &args.directory)
         }
         CampaignCommand::RunShard {
@@ -192,7 +194,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             report,
         } => {
             let plan = ShardPlan::read(directory)?;
-            let mut missing = Merged::read(&plan, directory, Purpose::Run)?.missing;
+            let mut missing = commands::merge(&plan, directory, Purpose::Run)?.missing;
             missing.retain(|shard| shards.as_ref().is_none_or(|only| only.contains(shard)));
             if !missing.is_empty() {
                 plan.check_runnable()?;
@@ -209,7 +211,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
                 resolved,
             )?;
 
-            let merged = Merged::read(&plan, directory, Purpose::Run)?;
+            let merged = commands::merge(&plan, directory, Purpose::Run)?;
             let exit = unless_interrupted(if all_ran {
                 merged.exit()
             } else {
@@ -271,7 +273,7 @@ fn run_shard(
         plan.check_runnable()?;
         interrupt::listen()?;
         let directory = &schedulers::enter_project(&plan, directory)?;
-        return shard::run(&plan, directory, shard, peers, resolved).map(|()| Exit::Valid);
+        return commands::run_shard(&plan, directory, shard, peers, resolved).map(|()| Exit::Valid);
     };
     Err(Failure::usage(why).into())
 }
@@ -361,7 +363,7 @@ fn run_shards(
     let run = |number: &usize| {
         (
             *number,
-            shard::run(plan, directory, *number, &peers, resolved),
+            commands::run_shard(plan, directory, *number, &peers, resolved),
         )
     };
     let ended = in_parallel(jobs, &shards, run, |(number, ended)| match ended {

@@ -7,22 +7,22 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tribunal_audit::server::Settings;
-use tribunal_engine::util::command::program;
 use tribunal_engine::util::parse::seeds;
 use tribunal_engine::util::{renamed, secrets};
-use tribunal_histories::Digest;
+use tribunal_histories::{Digest, SortedMap};
 use tribunal_report::directory::{refuse_newer, write_json};
 use tribunal_report::exit::Failure;
 
-use crate::cli::plan::pinned::{PROFILE_FLAGS, Pinned};
-use crate::cli::run::audit::AuditPlan;
+use super::test::Test;
 use crate::cli::run::explore;
-use crate::cli::{CliCommand, Resolved, parse};
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;
 
 const FILE: &str = "plan.json";
+
+/// The values that variables and a profile have given to flags, by their long names.
+pub(crate) type Defaults = SortedMap<String, String>;
 
 /// A flag, and the values that it should have.
 pub(super) type Dimension = (String, Vec<String>);
@@ -59,66 +59,15 @@ pub(super) struct SeedlessCommand {
     pub(super) is_divided: bool,
     /// The planner's defaults. Plans of earlier releases have none, and use those of each machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) defaults: Option<Pinned>,
+    pub(super) defaults: Option<Defaults>,
 }
 
 impl SeedlessCommand {
-    fn parse(&self) -> anyhow::Result<(CliCommand, Resolved)> {
-        let words = self.arguments.iter().map(Into::into);
-        let words = [program().into()].into_iter().chain(words).collect();
-        let (cli, resolved) = parse(words, self.defaults.as_ref())?;
-        Ok((cli.command, resolved))
-    }
-
     fn rename_flags(&mut self) {
         self.arguments = renamed::arguments(&self.arguments);
         if let (Some(defaults), Some(command)) = (&mut self.defaults, self.arguments.first()) {
-            *defaults = defaults.renamed(command);
+            *defaults = with_current_names(defaults, command);
         }
-    }
-
-    /// Replaces the profile and the variables by their values. The `planner` may have named that profile.
-    fn pin_defaults(&mut self, planner: &Resolved) -> anyhow::Result<()> {
-        for name in PROFILE_FLAGS {
-            let flag = format!("--{name}");
-            if let Some(given) = planner.flags.get(name)
-                && !self.has_flag(&flag)
-            {
-                self.arguments = self.with(&[flag, given.value.clone()]);
-            }
-        }
-
-        self.defaults = Some(Pinned::of(&self.parse()?.1));
-        for name in PROFILE_FLAGS {
-            take_flag(&mut self.arguments, name);
-        }
-        Ok(())
-    }
-
-    /// Returns the plan of an audit.
-    pub(super) fn audit(&self) -> anyhow::Result<Option<(AuditPlan, Resolved)>> {
-        Ok(match self.parse()? {
-            (CliCommand::Audit(args), resolved) => Some((args.plan, resolved)),
-            _ => None,
-        })
-    }
-
-    /// Returns the flags of an exploration.
-    pub(super) fn search(&self) -> Result<explore::Args, Failure> {
-        match self.parse().map_err(Failure::usage)?.0 {
-            CliCommand::Explore(args) => Ok(args),
-            _ => Err(Failure::usage(
-                "only `explore` can be divided by its states",
-            )),
-        }
-    }
-
-    /// Returns a digest of the subject file of an audit, if this machine has that file.
-    pub(super) fn subject_digest(&self) -> Option<Digest> {
-        let (AuditPlan::File(args), _) = self.audit().ok()?? else {
-            return None;
-        };
-        Some(Digest::default().then(&fs::read(args.file).ok()?))
     }
 
     pub(super) fn has_flag(&self, flag: &str) -> bool {
@@ -135,8 +84,21 @@ impl SeedlessCommand {
     }
 }
 
+/// Returns the stored defaults of a `command`, such as `explore`, with the current names of its flags.
+fn with_current_names(defaults: &Defaults, command: &str) -> Defaults {
+    let flags = defaults.iter().map(|(key, it)| format!("--{key}={it}"));
+    let words = Vec::from_iter([command.to_owned()].into_iter().chain(flags));
+
+    let words = renamed::arguments(&words);
+    let flags = words.iter().filter_map(|word| {
+        let (key, value) = word.strip_prefix("--")?.split_once('=')?;
+        Some((key.to_owned(), value.to_owned()))
+    });
+    flags.collect()
+}
+
 /// Removes `--name VALUE` and `--name=VALUE` from a command, and returns the last value. The words of an audited program stay.
-fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
+pub(crate) fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
     let flag = format!("--{name}");
     let is_flag = |word: &String| word.split('=').next() == Some(&flag);
 
@@ -151,29 +113,30 @@ fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
 }
 
 impl ShardPlan {
-    /// Creates a plan for a command with every combination of these values.
-    pub(super) fn new(
+    /// Returns the settings of a command with every combination of these values.
+    pub(super) fn cells(
         command: &[String],
         grid: &[Dimension],
-        shards: usize,
-        planner: &Resolved,
-    ) -> anyhow::Result<Self> {
+    ) -> Result<Vec<SeedlessCommand>, Failure> {
         let is_known = |name: &&String| ["simulate", "audit", "explore"].contains(&name.as_str());
         let Some(kind) = command.first().filter(is_known) else {
             let why = "the command after `--` must be `simulate`, `audit` or `explore`";
-            return Err(Failure::usage(why).into());
+            return Err(Failure::usage(why));
         };
 
         // Each shard gets its own seeds.
         let mut arguments = command.to_vec();
         let given = take_flag(&mut arguments, "seeds").map(|it| seeds(&it));
         let seeds = match given.transpose().map_err(Failure::usage)? {
+            Some(_) if kind == "explore" => {
+                return Err(Failure::usage("`explore` has no seeds; remove `--seeds`"));
+            }
             Some(seeds) if seeds.end < u64::MAX => Some(seeds),
             None if kind == "explore" => None,
             _ => {
                 let why =
                     "add `--seeds A..B` to the command; the range is divided among the shards";
-                return Err(Failure::usage(why).into());
+                return Err(Failure::usage(why));
             }
         };
         let mut cells = vec![SeedlessCommand {
@@ -193,20 +156,26 @@ impl ShardPlan {
             cells = cells.into_iter().flat_map(with_values).collect();
         }
 
-        for cell in &mut cells {
-            cell.pin_defaults(planner)?;
-            // The subject file may exist only where the shards run.
-            if let Some((AuditPlan::File(args), _)) = cell.audit()?
-                && args.file.is_file()
-            {
-                Settings::read(&args.file, &args.set)?;
-            }
-        }
+        Ok(cells)
+    }
 
+    /// Creates a plan for these settings, each of which has its options in `tests`.
+    pub(super) fn new(
+        mut cells: Vec<SeedlessCommand>,
+        tests: &[Test],
+        shards: usize,
+    ) -> Result<Self, Failure> {
         // Dividing a search has a cost, so whole searches are dealt out if there are enough.
-        if kind == "explore" && cells.len() < shards {
-            for cell in &mut cells {
-                cell.is_divided = cell.search()?.can_be_divided();
+        let divides = cells.len() < shards;
+
+        for (cell, test) in cells.iter_mut().zip(tests) {
+            match test {
+                // The subject file may exist only where the shards run.
+                Test::Server(options) if options.file.is_file() => {
+                    drop(Settings::read(&options.file, &options.set)?)
+                }
+                Test::Search(options) => cell.is_divided = divides && options.can_be_divided(),
+                _ => {}
             }
         }
         Ok(Self::of(cells, shards))
@@ -327,77 +296,5 @@ impl ShardPlan {
             ..cell.clone()
         });
         Self::of(cells.collect(), self.shards)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn planned(command: &str, grid: &[Dimension], shards: usize) -> anyhow::Result<ShardPlan> {
-        let words = Vec::from_iter(command.split(' ').map(str::to_owned));
-        let (_, planner) = crate::cli::parse_words(["list"])?;
-        ShardPlan::new(&words, grid, shards, &planner)
-    }
-
-    #[test]
-    fn shards_have_every_seed_once() {
-        let grid = [dimension("nodes=3,5").unwrap()];
-        let plan = planned("simulate raft --seeds 5..105", &grid, 7).unwrap();
-        assert_eq!(plan.cells[1].arguments.join(" "), "simulate raft --nodes 5");
-        for cell in 0..2 {
-            let parts = (0..7).flat_map(|shard| plan.parts(shard));
-            let seeds = parts
-                .filter(|part| part.0 == cell)
-                .flat_map(|part| part.1.unwrap());
-            assert!(seeds.eq(5..105));
-        }
-        let next = plan.next(&[0, 1]);
-        let counts = next.cells.iter().map(|cell| cell.seeds.clone().unwrap());
-        assert_eq!(counts.collect::<Vec<_>>(), [105..145, 105..265]);
-    }
-
-    #[test]
-    fn a_plan_with_old_names_runs_and_keeps_its_digest() {
-        let cell = json!({
-            "arguments": ["explore", "raft", "--op", "write x 1", "--order", "fifo"],
-            "defaults": { "properties": "off", "states": "9" },
-        });
-        let stored = ShardPlan::of(vec![serde_json::from_value(cell).unwrap()], 2);
-        let directory = tempfile::tempdir().unwrap();
-        stored.write(directory.path()).unwrap();
-
-        let plan = ShardPlan::read(directory.path()).unwrap();
-        let (_, resolved) = plan.cells[0].parse().unwrap();
-        let values = ["client", "delivery", "properties", "max-states"]
-            .map(|flag| resolved.flags.get(flag).unwrap().value.as_str());
-        assert_eq!(values, ["write x 1", "fifo", "none", "9"]);
-        assert_eq!(plan.digest(), stored.digest());
-    }
-
-    #[test]
-    fn only_a_single_exhaustive_search_is_divided() {
-        let parts = |command: &str| planned(command, &[], 2).unwrap().parts(1);
-        for command in ["explore raft --terms 2", "explore paxos --search 3-ballots"] {
-            assert_eq!(parts(command), [(0, None)], "{command}");
-        }
-        for command in [
-            "explore raft",
-            "explore raft --search walks",
-            "explore raft --terms 2 --strategy dfs",
-        ] {
-            assert_eq!(parts(command), [], "{command}");
-        }
-    }
-
-    #[test]
-    fn settings_without_seeds_are_dealt_out() {
-        let grid = [dimension("nodes=2,3,4").unwrap()];
-        let plan = planned("explore raft", &grid, 2).unwrap();
-        assert_eq!(plan.parts(0), [(0, None), (2, None)]);
-        assert_eq!(plan.parts(1), [(1, None)]);
-        let wrong = |text: &str| planned(text, &[], 2).unwrap_err().to_string();
-        assert!(wrong("simulate raft").contains("--seeds A..B"));
-        assert!(wrong("check a.jsonl").contains("`simulate`, `audit` or `explore`"));
     }
 }

@@ -12,8 +12,7 @@ use tribunal_audit::world::{digest_of, opened_files};
 use tribunal_histories::Digest;
 use tribunal_session::files::{WORLD_FILE, subfolders};
 
-use super::plan::SeedlessCommand;
-use crate::cli::run::audit::AuditPlan;
+use super::test::Test;
 
 /// A digest for each file. The paths of those in the project are relative, so that it can be moved.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -130,11 +129,11 @@ fn source_of(path: &Path) -> Option<PathBuf> {
 
 impl Programs {
     /// Takes the digests of the files that an audit names, before it runs.
-    pub(super) fn of(cell: &SeedlessCommand) -> Self {
-        let tail = cell.arguments.iter().skip_while(|it| *it != "--").skip(1);
-        let commands = match cell.audit() {
-            Ok(Some((AuditPlan::File(args), _))) => args.commands(),
-            Ok(Some((AuditPlan::Maelstrom(args), _))) => vec![args.command()],
+    pub(super) fn of(test: &Test, arguments: &[String]) -> Self {
+        let tail = arguments.iter().skip_while(|it| *it != "--").skip(1);
+        let commands = match test {
+            Test::Server(options) => options.commands(),
+            Test::Program(command) => vec![command.clone()],
             _ => vec![tail.cloned().collect()],
         };
 

@@ -185,8 +185,8 @@ mod tests {
 
     fn plan(shards: usize) -> ShardPlan {
         let command = ["simulate", "raft", "--seeds", "0..9"].map(str::to_owned);
-        let (_, planner) = crate::cli::parse_words(["list"]).unwrap();
-        ShardPlan::new(&command, &[], shards, &planner).unwrap()
+        let cells = ShardPlan::cells(&command, &[]).unwrap();
+        ShardPlan::new(cells, &[], shards).unwrap()
     }
 
     #[test]

@@ -89,7 +89,10 @@ impl Outcome {
                     report.headline =
                         format!("shard {index}/{count} is complete; the search needs all {count}")
                 }
-                None => reporter.publisher.conclusion["states"] = main.states().into(),
+                None => {
+                    reporter.publisher.conclusion["states"] = main.states().into();
+                    reporter.publisher.summary.states = Some(main.states() as u64);
+                }
             }
         }
 

@@ -20,6 +20,7 @@ use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, json};
 use tribunal_session::interrupt::unless_interrupted;
 use tribunal_session::invocation::CommandLine;
+use tribunal_session::outcome::Summary;
 use tribunal_session::publish::Publisher;
 use tribunal_simulator::explore::why_cut;
 
@@ -130,6 +131,7 @@ impl<'a> Reporter<'a> {
             .doubting(doubts)
             .decide(&self.args.accept_untested);
         self.publisher.conclusion = json::limits(&decision);
+        self.publisher.summary = Summary::of_decision(&decision);
 
         let mut report = Report::of_exploration(&self.title, &decision);
         report.offer_to_accept(&decision);
@@ -191,9 +193,11 @@ impl<'a> Reporter<'a> {
             // The claim of a shard holds only together with those of the others.
             if self.args.long.shard.is_some() {
                 self.publisher.conclusion["shard_claim"] = serde_json::json!(report.claim);
+                self.publisher.summary.shard_claim = Some(report.claim.clone());
                 report.claim.mark_incomplete();
             } else {
                 self.publisher.conclusion["claim"] = serde_json::json!(report.claim);
+                self.publisher.summary.claim = Some(report.claim.clone());
             }
             json["claim"] = serde_json::json!(report.claim);
         }

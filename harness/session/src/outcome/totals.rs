@@ -1,10 +1,62 @@
-//! Adds up the totals of shards, as JSON.
+//! The counts of a sweep, in a form that any build can read and add up.
 
-use serde_json::Value as Json;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+use tribunal_engine::search::sweep::Run;
+use tribunal_engine::search::totals;
+
+/// The engine's totals, serialized. A test without seeds has none.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Totals(Json);
+
+impl Totals {
+    pub(super) fn of(totals: &totals::Totals) -> Self {
+        Self(json!(totals))
+    }
+
+    pub fn add(&mut self, more: &Self) {
+        add(&mut self.0, &more.0);
+    }
+
+    pub fn runs(&self) -> Option<u64> {
+        self.0["runs"].as_u64()
+    }
+
+    pub fn successes(&self) -> Option<u64> {
+        self.0["operations"]["ok"].as_u64()
+    }
+
+    pub fn messages(&self) -> Option<u64> {
+        self.0["packets"].as_u64()
+    }
+
+    pub fn has_partitions(&self) -> bool {
+        self.0["faults"]["partition"].is_u64()
+    }
+
+    /// Returns the runs that were different when they were repeated.
+    pub fn differing(&self) -> Vec<Run> {
+        Vec::deserialize(&self.0["differing"]).unwrap_or_default()
+    }
+
+    /// Returns what runs have shown: probes, remarks, and properties that were tested.
+    pub fn coverage(&self) -> Vec<String> {
+        let mut points = Vec::new();
+        for field in ["notes", "exercised"] {
+            let counts = self.0[field].as_object().into_iter().flatten();
+            let seen = counts.filter(|(_, count)| count.as_u64() != Some(0));
+            points.extend(seen.map(|(name, _)| name.clone()));
+        }
+        let probes = self.0["probes"].as_array().into_iter().flatten();
+        let hit = probes.filter(|probe| probe["runs"].as_u64() != Some(0));
+        points.extend(hit.filter_map(|probe| Some(probe["probe"].as_str()?.to_owned())));
+        points
+    }
+}
 
 /// Adds numbers, including those in nested values. The entries of a list are counts of things. Two entries belong to
 /// the same thing if everything except their numbers is equal. Lists of runs are joined instead.
-pub(super) fn add(sum: &mut Json, more: &Json) {
+fn add(sum: &mut Json, more: &Json) {
     match (&mut *sum, more) {
         (Json::Null, more) => *sum = more.clone(),
         (Json::Number(one), Json::Number(other)) => {
@@ -46,8 +98,6 @@ fn name_of(entry: &Json) -> Json {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

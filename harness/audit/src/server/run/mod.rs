@@ -1,15 +1,12 @@
 //! Runs the audit of a server: chooses its kind of time, and hands its subjects to the driver.
 
+mod self_test;
+
 use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::Value as Json;
-use tribunal_audit::clock::Clock;
-use tribunal_audit::server::{
-    Audit, IMPLICIT_PROPERTIES, InRealTime, Machine, Options, Plan, inside,
-};
-use tribunal_audit::world::{FirstRun, InnerRun, Unfit, as_search, in_virtual_time, limit_jobs};
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
 use tribunal_engine::investigate::regression::Regression;
@@ -24,13 +21,19 @@ use tribunal_report::folder::RunFolder;
 use tribunal_report::progress::{Progress, note, now};
 use tribunal_session::files::scratch::scratch_folder;
 use tribunal_session::files::{WORLD_FILE, corpus, read_json, subfolders};
-use tribunal_session::interrupt;
 use tribunal_session::parallel::audit_jobs;
 use tribunal_session::sweep::{Regressions, Session};
+use tribunal_session::{Invocation, interrupt};
 
-use super::Args;
-use crate::cli::Resolved;
-use crate::cli::run::audit::NODES;
+use crate::clock::Clock;
+use crate::load::Clients;
+use crate::server::{
+    Audit, IMPLICIT_PROPERTIES, InRealTime, Machine, Options, Plan, SUBJECT_EXTENSIONS, inside,
+};
+use crate::stored::Stored;
+use crate::world::{
+    FirstRun, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time, limit_jobs,
+};
 
 /// The folder beside the runs with the logs of the last first run that failed in virtual time.
 const FAILED_WORLD: &str = "virtual-time-logs";
@@ -80,44 +83,42 @@ fn prepare_machine(audit: &Audit, clock: &Clock) -> Result<Machine, Failure> {
     Ok(machine)
 }
 
-impl Args {
-    /// Returns the folder for the files of built-in servers.
-    fn unpacked(&self) -> PathBuf {
-        self.answer.report.out.join("subjects")
-    }
-
+impl Options {
     fn audit(&self) -> Result<Audit, Failure> {
-        let mut options = Options::from(self.clone());
+        let mut options = self.clone();
         // A campaign adds a corpus by itself, so nobody misses it in real time.
-        options.corpus.take_if(|_| self.answer.subtotal.is_some());
-        Audit::new(options, &self.unpacked())
+        options
+            .corpus
+            .take_if(|_| self.verdict.report.outcome.is_some());
+        Audit::new(options)
     }
 
-    /// Returns the commands of the subject's programs, as far as they are known before a run, and its images.
-    pub(crate) fn commands(&self) -> Vec<Vec<String>> {
-        Options::from(self.clone()).commands(&self.unpacked())
-    }
+    /// Makes one run inside its world, or judges it afterwards.
+    pub fn run_inner(mut self, run: &InnerRun) -> anyhow::Result<()> {
+        self.set.extend_from_slice(&run.parameters);
+        self.load.clients = run.clients.map(Clients::Total).or(self.load.clients);
 
-    pub(crate) fn run_inner(mut self, run: &InnerRun) -> anyhow::Result<()> {
         // A built-in server is unpacked there. Each world has its own temporary folder, but judges share theirs.
         let scratch = run
             .finished_dir
             .is_some()
             .then(scratch_folder)
             .transpose()?;
-        self.answer.report.out = scratch
+        self.verdict.report.out = scratch
             .as_ref()
             .map_or_else(std::env::temp_dir, |it| it.path().to_owned());
 
         let plans = self
             .audit()?
             .plans(&Clock::Virtual, &Machine::default(), run.folder())?;
-        run.carry_out(&plans, &self.answer.accept_untested)
+        run.carry_out(&plans, &self.verdict.accept_untested)
     }
 
-    /// Runs the audit. Its worlds get the `serialized` plan.
-    pub(crate) fn run(&self, serialized: &Json, resolved: &Resolved) -> anyhow::Result<Exit> {
-        self.check_self_test(resolved)?;
+    /// Runs the audit, and reports it.
+    pub fn run(mut self, invocation: &Invocation) -> anyhow::Result<Exit> {
+        self.note_accepted_failures();
+        let serialized = &self.to_json(&invocation.command)?;
+
         let audit = self.audit()?;
         audit.check_installed()?;
         if inside().is_none() {
@@ -130,18 +131,18 @@ impl Args {
         let corpus = corpus.unwrap_or_default();
         let mut first = None;
         if clock == Clock::Virtual && !self.virtual_time {
-            match self.first_world(serialized, &audit, &corpus, &name, resolved)? {
+            match self.first_world(serialized, &audit, &corpus, &name, invocation)? {
                 Ok(run) => first = Some(run),
                 Err(why) => clock = Clock::Real(why),
             }
         }
 
-        self.check_jobs(&clock, resolved)?;
+        self.check_jobs(&clock)?;
 
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
         let machine = prepare_machine(&audit, &clock)?;
         let plans = audit.plans(&clock, &machine, Path::new(""))?;
-        regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock, resolved));
+        regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock, invocation));
         for plan in &plans {
             plan.name_model_in(&mut regressions.kept.entries);
         }
@@ -151,11 +152,12 @@ impl Args {
             if let Some(directory) = directory {
                 std::fs::remove_dir_all(directory)?;
             }
-            return self.run_self_test(serialized, &audit, &clock, &machine, resolved);
+            return self.run_self_test(serialized, &audit, &clock, &machine, invocation);
         }
 
-        let mut session = Session::begin_in(directory, &self.answer, name, regressions, resolved)?;
-        session.programs = Some(tribunal_audit::world::PROGRAMS);
+        let mut session =
+            Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
+        session.programs = Some(PROGRAMS);
         session.subject_file = self.text_for_page();
         let folder = session.directory().join(NODES);
         let plans = audit.plans(&clock, &machine, &folder)?;
@@ -197,10 +199,10 @@ impl Args {
     }
 
     /// Records whether any failure is accepted. The audit itself reports a file that cannot be read.
-    pub(crate) fn note_accepted_failures(&mut self) {
+    fn note_accepted_failures(&mut self) {
         let folder = self.file.parent().filter(|_| self.file.is_file());
         let accept_any = |is_wanted| {
-            Regressions::accept_any(&self.answer, folder.unwrap_or(Path::new("")), is_wanted)
+            Regressions::accept_any(&self.verdict, folder.unwrap_or(Path::new("")), is_wanted)
         };
         self.has_accepted_failures = accept_any(|_| true);
         self.load.accepts_stale_reads = accept_any(Regression::accepts_stale_reads);
@@ -214,15 +216,15 @@ impl Args {
             .zip(self.file.file_name())
             .filter(|_| self.file.is_file());
         let (folder, name) = subject_file.unwrap_or((Path::new(""), self.file.as_os_str()));
-        let mut regressions = Regressions::read(&self.answer, folder, &name.to_string_lossy())?;
-        if subject_file.is_some() && self.answer.regressions.test_name.is_none() {
-            regressions.adopt_orphans(folder, &tribunal_audit::server::SUBJECT_EXTENSIONS);
+        let mut regressions = Regressions::read(&self.verdict, folder, &name.to_string_lossy())?;
+        if subject_file.is_some() && self.verdict.regressions.test_name.is_none() {
+            regressions.adopt_orphans(folder, &SUBJECT_EXTENSIONS);
         }
         Ok(regressions)
     }
 
     /// Returns what kept failures need to know about this audit.
-    fn subject_file(&self, plan: &Plan, clock: &Clock, resolved: &Resolved) -> SubjectFile {
+    fn subject_file(&self, plan: &Plan, clock: &Clock, invocation: &Invocation) -> SubjectFile {
         let mut layout = plan.settings.layout();
         let threads = plan.describe().setup.map_or(0, |it| it.threads);
         layout.commands = threads.saturating_sub(plan.options.concurrency);
@@ -234,7 +236,7 @@ impl Args {
         if plan.settings.has_open_isolation(plan.workload.name) {
             flags.push("level");
         }
-        let with_value = |flag| (flag, resolved.flags.get(flag).map(|it| it.value.clone()));
+        let with_value = |flag| (flag, invocation.flags.get(flag).map(|it| it.value.clone()));
         SubjectFile {
             database_flags: flags.into_iter().map(with_value).collect(),
             workloads: plan.settings.workload_names(),
@@ -261,11 +263,10 @@ impl Args {
                     && self.seeds.quota().listed.is_empty())
     }
 
-    /// Refuses `--jobs` in real time. A value from the environment or a profile is meant for all commands, and only
-    /// limits the number of parallel runs.
-    fn check_jobs(&self, clock: &Clock, resolved: &Resolved) -> Result<(), Failure> {
+    /// Refuses parallel runs in real time, if they are required.
+    fn check_jobs(&self, clock: &Clock) -> Result<(), Failure> {
         match (self.jobs, clock) {
-            (Some(jobs @ 2..), Clock::Real(_)) if resolved.is_typed("jobs") => {
+            (Some(jobs @ 2..), Clock::Real(_)) if self.requires_jobs => {
                 Err(Failure::usage(format!(
                     "`--jobs {jobs}` needs virtual time, but this audit runs in {clock:#}, where parallel runs would share \
                  this machine's ports and distort each other's timing; remove `--jobs`"
@@ -282,7 +283,7 @@ impl Args {
         audit: &Audit,
         corpus: &Corpus,
         name: &str,
-        resolved: &Resolved,
+        invocation: &Invocation,
     ) -> anyhow::Result<Result<FirstWorld, String>> {
         let clock = Clock::Virtual;
         let seed = self.sweep(audit, corpus, &clock)?.seeds.start;
@@ -291,7 +292,7 @@ impl Args {
         audit.plans(&clock, &machine, Path::new(""))?;
 
         interrupt::listen()?;
-        let directory = run_directory(&self.answer.out, name)?;
+        let directory = run_directory(&self.verdict.out, name)?;
         let folder = directory.join(NODES);
         let plans = audit.plans(&clock, &machine, &folder)?;
         let has_mounts = audit.settings.has_mounts();
@@ -302,7 +303,7 @@ impl Args {
         let worlds = in_virtual_time(serialized, plans, &folder, audit.world_limit());
 
         let (began, has_warned) = (now(), Cell::new(has_mounts));
-        let progress = RefCell::new(Progress::without_end(self.answer.quiet));
+        let progress = RefCell::new(Progress::without_end(self.verdict.quiet));
         let stop = || {
             let seconds = began.elapsed().as_secs();
             progress
@@ -320,9 +321,9 @@ impl Args {
 
         // `tribunal serve` lists the audit from now on.
         let listed = RunFolder::at(
-            &self.answer.out,
+            &self.verdict.out,
             directory.clone(),
-            &resolved.arguments,
+            &invocation.arguments,
             Default::default(),
         );
         let needs_successes = has_clients && !has_mounts && !audit.settings.has_fixed_ports();
@@ -354,10 +355,8 @@ impl Args {
         let run_limit = clock.wall_timeout(audit.run_limit());
         let mut options = self
             .seeds
-            .sweep(audit.default_seeds(), run_limit, &self.answer)?;
-        if tribunal_audit::embedded::host().is_some()
-            || audit.tries_all_workloads() && self.seeds.is_usual()
-        {
+            .sweep(audit.default_seeds(), run_limit, &self.verdict)?;
+        if self.test.is_some() || audit.tries_all_workloads() && self.seeds.is_usual() {
             options.until = Some(Answer::Invalid);
         }
         if self.is_search(clock) && !self.seeds.names_seeds() {

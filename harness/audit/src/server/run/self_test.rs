@@ -6,10 +6,6 @@ use std::path::Path;
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
-use tribunal_audit::clock::Clock;
-use tribunal_audit::server::self_test::{Control, Outcome, Reason, Trial};
-use tribunal_audit::server::{Audit, Machine, Plan};
-use tribunal_audit::world::in_virtual_time;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
@@ -22,12 +18,15 @@ use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::Progress;
 use tribunal_report::{Report, summary};
+use tribunal_session::Invocation;
 use tribunal_session::interrupt::{self, unless_interrupted};
 use tribunal_session::parallel::audit_jobs;
 use tribunal_session::publish::Publisher;
 
-use super::Args;
-use crate::cli::Resolved;
+use crate::clock::Clock;
+use crate::server::self_test::{Control, Outcome, Reason, Trial};
+use crate::server::{Audit, Machine, Options, Plan};
+use crate::world::in_virtual_time;
 
 /// How many seeds each control gets by default.
 const SEEDS: u64 = 4;
@@ -135,34 +134,16 @@ impl Trials<'_> {
     }
 }
 
-impl Args {
-    pub(super) fn check_self_test(&self, resolved: &Resolved) -> Result<(), Failure> {
-        match ["faults", "budget"]
-            .into_iter()
-            .find(|flag| resolved.is_typed(flag))
-        {
-            Some(flag) if self.self_test => Err(Failure::usage(format!(
-                "`--self-test` plans its own runs and faults; remove `--{flag}`"
-            ))),
-            _ => Ok(()),
-        }
-    }
-
+impl Options {
     pub(super) fn run_self_test(
         &self,
         serialized: &Json,
         audit: &Audit,
         clock: &Clock,
         machine: &Machine,
-        resolved: &Resolved,
+        invocation: &Invocation,
     ) -> anyhow::Result<Exit> {
         interrupt::listen()?;
-        if resolved.is_typed("runs") || !self.seeds.quota().listed.is_empty() {
-            return Err(Failure::usage(
-                "a self-test takes its runs from a range, such as `--seeds 0..8`",
-            )
-            .into());
-        }
         // A number of runs from a profile is meant for searches.
         let mut seeds = self.seeds.clone();
         seeds.runs = None;
@@ -174,10 +155,10 @@ impl Args {
                 audit_jobs(self.jobs)
             },
             until: Some(Answer::Invalid),
-            ..seeds.sweep(SEEDS, clock.wall_timeout(audit.run_limit()), &self.answer)?
+            ..seeds.sweep(SEEDS, clock.wall_timeout(audit.run_limit()), &self.verdict)?
         };
         let title = format!("self-test-{}", audit.settings.name);
-        let mut publisher = Publisher::begin(&self.answer, &title, resolved, &[]);
+        let mut publisher = Publisher::begin(&self.verdict, &title, invocation, &[]);
         let why = "a self-test needs a run folder; choose a writable one with `--out-dir`";
         let folder = &publisher.path().ok_or(Failure::io(why))?.to_owned();
 
@@ -200,9 +181,9 @@ impl Args {
             folder,
             runs: 0,
         };
-        let rows = trials.run_all(self.answer.quiet);
+        let rows = trials.run_all(self.verdict.quiet);
 
-        let mut report = report(title, &rows, folder, &self.answer.accept_untested);
+        let mut report = report(title, &rows, folder, &self.verdict.accept_untested);
         let ran = format!(
             "{}: {}",
             counted(trials.runs, "run"),
@@ -380,7 +361,7 @@ fn details(row: &Row) -> String {
         }
         Reason::Omitted(omission) => &summary::reason(&Doubt::from(omission.clone())),
         Reason::ClientAnswers => {
-            "reads succeed without any node; does the client answer from its own memory?"
+            "reads succeed without any node; does the client verdict from its own memory?"
         }
         Reason::OwnChecker => {
             "the subject's own checks passed every run; can they fail, and do they see reads?"

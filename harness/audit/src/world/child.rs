@@ -1,20 +1,20 @@
-//! The hidden commands `tribunal world` and `tribunal try-namespaces`, which audits and `tribunal doctor` start as
-//! child processes. On failure they print only the reason, because the parent puts it into its own message.
+//! The hidden command `tribunal world`, which audits and `tribunal doctor` start as a child process. On failure it prints
+//! only the reason, because the parent puts it into its own message.
 
 use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tribunal_audit::server::{self, NetworkKind};
-use tribunal_audit::world::{Branch, Outcome, probe_here, recorded_world};
 use tribunal_engine::util::parse::seconds;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
 
+use super::{Branch, Outcome, probe_here, recorded_world};
+
 /// Run one world in virtual time (internal)
 #[derive(Debug, clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// The directory that contains world.json [default: a probe of whether virtual time works here]
     folder: Option<PathBuf>,
 
@@ -90,7 +90,7 @@ impl Args {
 }
 
 /// Runs the world, and prints the result for the process that started this one.
-pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+pub fn run(args: &Args) -> anyhow::Result<Exit> {
     // The world ends with the process that started it, even if that is killed by `kill -9`.
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
@@ -111,15 +111,4 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     stderr().write_all(&outcome.stderr)?;
     print(&serde_json::to_string(&outcome)?);
     Ok(Exit::Valid)
-}
-
-/// Checks that this process may set up the network or the disks of an audit in its current namespaces.
-pub(crate) fn try_namespaces(network: NetworkKind) -> Exit {
-    match server::try_namespaces(network) {
-        Ok(()) => Exit::Valid,
-        Err(why) => {
-            note(&why);
-            Exit::Unavailable
-        }
-    }
 }

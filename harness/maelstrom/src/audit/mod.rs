@@ -1,0 +1,350 @@
+//! Turns the options of an audit into plans, chooses their kind of time, and hands them to the driver.
+
+mod options;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value as Json;
+use tribunal_audit::clock::Clock;
+use tribunal_audit::load::{Clients, checked_level};
+use tribunal_audit::nodes::Nodes;
+use tribunal_audit::stored::Stored;
+use tribunal_audit::world::{
+    InVirtualTime, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time, limit_jobs,
+};
+use tribunal_engine::investigate::regression::Regression;
+use tribunal_engine::plan::workload;
+use tribunal_engine::search::sweep;
+use tribunal_engine::subject::erased;
+use tribunal_engine::util::quantity::counted;
+use tribunal_report::exit::{Exit, Failure, interrupted};
+use tribunal_report::progress::note;
+use tribunal_session::Invocation;
+use tribunal_session::parallel::audit_jobs;
+use tribunal_session::sweep::{Regressions, Session};
+
+use crate::codec::WorkloadCodec;
+use crate::{Config, EXAM_TIME, Edition, Latency, Members, PROTOCOL, Plan, WorldSetup};
+
+pub use self::options::Options;
+
+/// Unless the user says how many runs to make, as many are made as fit into this time.
+const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
+
+/// In real time, how long clients continue in all runs together, unless the user says otherwise. A single run gets half
+/// of it.
+const REAL_TIME: Duration = Duration::from_secs(50);
+
+/// The plans of runs that each have their own world.
+type Worlds = Vec<InVirtualTime<Plan>>;
+
+impl Options {
+    /// Makes one run inside its world, or judges it afterwards.
+    pub fn run_inner(mut self, run: &InnerRun) -> anyhow::Result<()> {
+        self.set(&run.parameters)?;
+        self.load.clients = run.clients.map(Clients::Total).or(self.load.clients);
+
+        let plans = self.plans(&Clock::Virtual, run.folder())?;
+        run.carry_out(&plans, &self.verdict.accept_untested)
+    }
+
+    /// Refuses parameters, which only servers have.
+    pub fn set(&self, parameters: &[(String, String)]) -> Result<(), Failure> {
+        if parameters.is_empty() {
+            return Ok(());
+        }
+        let why =
+            "--set changes the parameters of a subject file, and a Maelstrom program has none";
+        Err(Failure::usage(why))
+    }
+
+    /// Runs the audit, and reports it.
+    pub fn run(mut self, invocation: &Invocation) -> anyhow::Result<Exit> {
+        self.load.accepts_stale_reads = Regressions::accept_any(
+            &self.verdict,
+            Path::new(""),
+            Regression::accepts_stale_reads,
+        );
+        let serialized = &self.to_json(&invocation.command)?;
+
+        let mut clock = match (self.real_time, self.virtual_time) {
+            (true, _) => Clock::real_as_asked(),
+            (_, true) => Clock::Virtual,
+            _ => Clock::Stepped,
+        };
+        // Errors in the flags are reported before anything runs.
+        self.seeds.range(self.default_seeds(&clock))?;
+        self.plans(&clock, Path::new(""))?;
+        let name = format!("maelstrom-{}", self.workload.join("-"));
+        let mut regressions =
+            Regressions::read(&self.verdict, Path::new(""), &self.program_name())?;
+        regressions.node_names = self.members().names();
+        let mut session = Session::begin_in(None, &self.verdict, name, regressions, invocation)?;
+        session.programs = Some(PROGRAMS);
+        let directory = session.directory().join(NODES);
+        let mut plans = self.plans(&clock, &directory)?;
+        let advise = |text: &str| {
+            if !self.verdict.quiet {
+                note(text);
+            }
+        };
+        if self.log_stderr {
+            advise(&format!(
+                "note: the nodes' standard error is saved in {}",
+                directory.display()
+            ));
+        }
+
+        if self.log_net_send || self.log_net_recv {
+            advise(
+                "note: messages are saved only for a single stepped run; use `--seed 0`, and see trace.jsonl",
+            );
+        }
+
+        let mut worlds = None;
+        if clock == Clock::Stepped
+            && let Some(timer) = self.try_out(&plans)?
+        {
+            (clock, worlds) = self.without_steps(serialized, &mut session, &directory)?;
+            plans = self.plans(&clock, &directory)?;
+            advise(&match &clock {
+                Clock::Real(why) => format!(
+                    "note: {timer}, and cannot run in virtual time ({why}); using real time"
+                ),
+                _ => format!("note: {timer}, so it runs in virtual time instead of being stepped"),
+            });
+        } else if clock != Clock::Stepped {
+            plans[0].try_to_start().map_err(Failure::unavailable)?;
+        }
+
+        let (what, options) = (self.described(&plans[0], &clock), self.sweep(&clock)?);
+        if clock == Clock::Virtual {
+            let mut worlds = worlds.map_or_else(|| self.worlds(serialized, &directory), Ok)?;
+            limit_jobs(&mut worlds, options.jobs);
+            if options.seeds.end == u64::MAX {
+                as_search(&mut worlds, Default::default());
+            }
+            return session.run(&erased(&worlds), &what, &self.seeds, &options);
+        }
+        session.run(&erased(&plans), &what, &self.seeds, &options)
+    }
+
+    /// Chooses virtual or real time for a program with timers. In virtual time, also returns the worlds for its
+    /// runs. It is real time if the first run meets a limit of the simulation.
+    fn without_steps(
+        &self,
+        serialized: &Json,
+        session: &mut Session<'_>,
+        directory: &Path,
+    ) -> Result<(Clock, Option<Worlds>), Failure> {
+        let clock = Clock::virtual_if_possible();
+        if clock.is_real() {
+            return Ok((clock, None));
+        }
+        let worlds = self.worlds(serialized, directory)?;
+        let seed = self.seeds.range(self.default_seeds(&clock))?.start;
+        Ok(match worlds[0].try_out(seed, true, &interrupted) {
+            Ok(run) => {
+                session.add_time(run.took);
+                worlds[0].keep(run);
+                (clock, Some(worlds))
+            }
+            Err(Unfit::Limit(why)) => (Clock::Real(why.lines().take(1).collect()), None),
+            Err(Unfit::Mistake(why)) => return Err(Failure::unavailable(why)),
+        })
+    }
+
+    fn worlds(&self, serialized: &Json, directory: &Path) -> Result<Worlds, Failure> {
+        let clock = Clock::Virtual;
+        let plans = self.plans(&clock, directory)?;
+        Ok(in_virtual_time(
+            serialized,
+            plans,
+            directory,
+            self.limit(&clock)? + EXAM_TIME,
+        ))
+    }
+
+    /// Makes a stepped run of each plan. Returns the evidence if the program uses timers.
+    fn try_out(&self, plans: &[Plan]) -> Result<Option<String>, Failure> {
+        let seed = self.seeds.range(self.default_seeds(&Clock::Stepped))?.start;
+        for plan in plans {
+            let why = plan.try_out(seed, &interrupted);
+            let why = why.map_err(Failure::unavailable)?;
+            if why.is_some() {
+                return Ok(why);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the name under which the program's failures are kept: that of the last file in its command.
+    fn program_name(&self) -> String {
+        let command = self.command();
+        let program = command
+            .iter()
+            .rfind(|it| Path::new(it).is_file())
+            .or(command.first());
+        program
+            .and_then(|it| it.rsplit('/').next())
+            .unwrap_or_default()
+            .to_owned()
+    }
+
+    /// Returns the node's program and its arguments.
+    pub fn command(&self) -> Vec<String> {
+        // The name is that of a file, and not of a program in the search path.
+        let file = |bin: &String| {
+            if bin.contains('/') {
+                bin.clone()
+            } else {
+                format!("./{bin}")
+            }
+        };
+        let bin = self.bin.iter().map(file);
+        bin.chain(self.command.iter().cloned()).collect()
+    }
+
+    /// Returns the nodes. If there are both a count and names, the names win, as in Maelstrom.
+    fn members(&self) -> Members {
+        let chosen = self
+            .nodes
+            .iter()
+            .max_by_key(|nodes| matches!(nodes, Nodes::Named { .. }));
+        match *chosen.expect("the flag has a default") {
+            Nodes::Count(count) => Members {
+                count,
+                from_zero: true,
+            },
+            Nodes::Named { count, from_zero } => Members { count, from_zero },
+        }
+    }
+
+    /// Returns a plan for each workload. `directory` will contain the nodes' folders.
+    fn plans(&self, clock: &Clock, directory: &Path) -> Result<Vec<Plan>, Failure> {
+        let has_steps = *clock == Clock::Stepped;
+        let members = self.members();
+
+        let latency = Latency {
+            mean_us: microseconds(self.latency),
+            distribution: self.latency_dist,
+        };
+
+        let codecs = self
+            .workload
+            .iter()
+            .filter_map(|name| WorkloadCodec::find(name.trim()).ok());
+        let all = Vec::from_iter(codecs.map(WorkloadCodec::workload));
+        let rate_per_s = self.rate.unwrap_or(if has_steps { 50.0 } else { 20.0 });
+        let (rate, time_limit) = (rate_per_s as u32, self.time_limit(clock)?);
+        let load = self.load.options(clock, members.count, rate, time_limit);
+        let plan = |name: &String| {
+            let codec = WorkloadCodec::find(name.trim()).map_err(Failure::usage)?;
+            let mut options = load;
+            let defaults = workload::Options::default();
+            if has_steps && self.time_limit.is_none() && self.load.ops.is_none() {
+                options.operations = defaults.operations;
+            }
+            if has_steps && codec.name == "lin-kv" {
+                // Operations of unknown outcome make the search for an order exponential, and serve no other purpose.
+                options.processes = defaults.processes;
+            }
+            let mut omissions = Vec::from_iter(clock.fallback());
+            let level = checked_level(
+                self.load.level.as_ref(),
+                codec.workload(),
+                &all,
+                &mut omissions,
+            )?;
+            let config = Config {
+                command: self.command(),
+                workload: codec.name.to_owned(),
+                nodes: members.count,
+                concurrency: options.concurrency,
+                topology: self.topology,
+                from_zero: members.from_zero,
+                edition: Edition::LATEST,
+                explored: false,
+                exam: None,
+                isolation: level.map(|it| it.to_string()),
+            };
+            let mut world = WorldSetup::new(config, codec, directory.to_owned());
+            world.time = clock.time();
+            world.patience = self.node_timeout;
+            let plan = Plan {
+                world,
+                options,
+                rate_per_s,
+                nemesis: self.faults.clone(),
+                fault_every_us: self.fault_interval.map(microseconds),
+                latency,
+                omissions,
+                accepts_stale_reads: self.load.accepts_stale_reads,
+                availability: self.load.availability,
+                events_max: self.max_events,
+                kept: Arc::default(),
+            };
+            plan.nemesis(0).map_err(Failure::usage)?;
+            Ok(plan)
+        };
+        self.workload.iter().map(plan).collect()
+    }
+
+    /// Returns how long new operations begin.
+    fn time_limit(&self, clock: &Clock) -> Result<Duration, Failure> {
+        if let Some(time_limit) = self.time_limit {
+            return Ok(time_limit);
+        }
+        if !clock.is_real() {
+            return Ok(Duration::from_secs(10));
+        }
+        let seeds = self.seeds.range(self.default_seeds(clock))?;
+        let runs = u32::try_from(seeds.end - seeds.start).unwrap_or(u32::MAX);
+        Ok((REAL_TIME / runs.max(1)).clamp(REAL_TIME / 8, REAL_TIME / 2))
+    }
+
+    /// Returns the number of seeds to run if the user names none.
+    fn default_seeds(&self, clock: &Clock) -> u64 {
+        let default = if clock.is_real() { 1 } else { 20 };
+        self.test_count.unwrap_or(default)
+    }
+
+    /// Returns the time after which a run is stopped.
+    fn limit(&self, clock: &Clock) -> Result<Duration, Failure> {
+        Ok(self.run_timeout + self.time_limit(clock)?)
+    }
+
+    /// Returns the options of the sweep. Unless the user limits it, it makes as many runs as there is time for.
+    fn sweep(&self, clock: &Clock) -> Result<sweep::Options, Failure> {
+        let is_real = clock.is_real();
+        let is_usual = self.seeds.is_usual() && self.test_count.is_none() && !is_real;
+        let limit = clock.wall_timeout(self.limit(clock)?);
+        let (default_count, verdict) = (self.default_seeds(clock), &self.verdict);
+        Ok(sweep::Options {
+            jobs: audit_jobs(self.jobs.or(is_real.then_some(1))),
+            budget: self.seeds.budget.or(is_usual.then_some(DEFAULT_BUDGET)),
+            twice_every: self.check_determinism,
+            until_violated: Some(PROTOCOL),
+            ..self.seeds.sweep(default_count, limit, verdict)?
+        })
+    }
+
+    fn described(&self, plan: &Plan, clock: &Clock) -> String {
+        let Config { command, nodes, .. } = &plan.world.config;
+        format!(
+            "{}, {}, workload {}, faults {}, latency {} ms {}, {clock}",
+            command.join(" "),
+            counted(*nodes as u64, "node"),
+            self.workload.join(","),
+            self.faults,
+            self.latency.as_millis(),
+            self.latency_dist,
+        )
+    }
+}
+
+fn microseconds(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
