@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use clap::builder::RangedI64ValueParser;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::workload::{self, Entry, TransactionShape};
 use tribunal_report::exit::Failure;
+use tribunal_session::options::values::{CLIENTS_MAX, key_count};
 
 use crate::Availability;
 use crate::clock::Clock;
 
-pub const CLIENTS_MAX: usize = 1_000;
 const CLIENTS_PER_NODE_MAX: usize = 100;
-const KEYS_MAX: i64 = 1_000_000;
 const USUAL_KEYS: u32 = 3;
 
 /// The operations of clients, and what is promised to them. Worlds store these fields by their names.
@@ -120,10 +118,6 @@ fn clients(text: &str) -> Result<Clients, String> {
         Ok(count) => Ok(Clients::Total(count)),
         Err(_) => Err("expected a number such as 6, or 2n for two clients per node".to_owned()),
     }
-}
-
-pub fn key_count() -> RangedI64ValueParser<u32> {
-    clap::value_parser!(u32).range(..=KEYS_MAX)
 }
 
 /// Returns the promise that one of `all` workloads checks, unless that is its default.

@@ -16,8 +16,14 @@ pub mod claim;
 mod conditions;
 pub mod explore;
 pub mod export;
+#[cfg(feature = "cli")]
+#[allow(missing_docs, reason = "only the command line uses it")]
+pub mod names;
 pub mod nearest;
 mod no_return;
+#[cfg(feature = "cli")]
+#[allow(missing_docs, reason = "only the command line uses it")]
+pub mod options;
 pub mod plan;
 pub mod protocol_events;
 pub mod replay;
@@ -27,6 +33,9 @@ pub mod runtime;
 pub mod scenario;
 pub mod shrink;
 mod smaller;
+#[cfg(feature = "cli")]
+#[allow(missing_docs, reason = "only the command line uses it")]
+pub mod spread;
 pub mod steps;
 pub mod testing;
 

@@ -38,7 +38,6 @@ use judge::{check, convert, generate};
 use plan::pinned::{profile_of, without_variables};
 pub(crate) use plan::profile::Resolved;
 use plan::profile::without_empty_variables;
-pub(crate) use plan::simulation::{planted_bugs, protocol_named, shown_name};
 use plan::{help, profile, secrets, tips};
 use report::{errors, panics, serve};
 use run::audit::AuditPlan;

@@ -4,10 +4,16 @@ use clap::builder::{PossibleValuesParser, RangedI64ValueParser, TypedValueParser
 
 /// The limits of counts. Each client and each job of an audit is a process.
 pub const JOBS_MAX: i64 = 1_024;
+pub const CLIENTS_MAX: usize = 1_000;
+const KEYS_MAX: i64 = 1_000_000;
 pub const RATE_MAX: u32 = 10_000_000;
 
 pub fn job_count() -> RangedI64ValueParser<u16> {
     clap::value_parser!(u16).range(1..=JOBS_MAX)
+}
+
+pub fn key_count() -> RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(..=KEYS_MAX)
 }
 
 /// The value of a flag that turns something on or off.

@@ -23,12 +23,11 @@ use tribunal_report::explanation::{Explanation, is_doubtful};
 use tribunal_report::pages::html;
 use tribunal_session::files::outputs;
 use tribunal_session::files::scratch::scratch_folder;
+use tribunal_simulator::names::shown_name;
 use tribunal_simulator::replay::Replayed;
 use tribunal_simulator::runner::runner;
 use tribunal_simulator::scenario;
 use tribunal_simulator::steps::story_of;
-
-use crate::cli::plan::simulation::shown_name;
 
 /// A trace whose steps were taken again.
 pub(crate) struct Replay<'a> {

@@ -19,6 +19,7 @@ use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report, sentences};
 use tribunal_session::files::WORLD_FILE;
 use tribunal_session::options::{ReportOptions, WORKLOAD};
+use tribunal_simulator::options::SimulationOptions;
 
 use self::inspect::InspectArgs;
 use self::nearby::Rerun;
@@ -27,7 +28,6 @@ use crate::cli::files::recording::{Recording, before_shrinking, regression_file}
 use crate::cli::files::traces::read_trace;
 use crate::cli::judge::check;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::simulation::PlanArgs;
 use crate::cli::{CliCommand, Resolved, parse_words};
 
 const HELP: Help = Help {
@@ -122,7 +122,7 @@ pub(crate) struct Args {
     accept_untested: Vec<Topic>,
 
     #[command(flatten)]
-    plan: PlanArgs,
+    plan: SimulationOptions,
 
     #[command(flatten)]
     inspect: InspectArgs,

@@ -8,5 +8,4 @@ pub(crate) mod outputs;
 pub(crate) mod pinned;
 pub(crate) mod profile;
 pub(crate) mod secrets;
-pub(crate) mod simulation;
 pub(crate) mod tips;

@@ -3,14 +3,14 @@
 //! Before the arguments are parsed, each setting of a profile becomes the default value of the flag with that name.
 //! So the order of precedence is: flag, environment, profile, built-in default. The flags check the values.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
 
 use clap::error::ContextKind;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Command};
+use clap::{Arg, ArgMatches, Command, ValueEnum};
 use serde::Deserialize;
 use toml::{Spanned, Value};
 use tribunal_engine::util::secrets;
@@ -341,12 +341,30 @@ impl Resolved {
             .is_none_or(|given| given.origin == DEFAULT)
     }
 
+    /// Returns the settings whose flags do not have their built-in defaults.
+    pub(crate) fn chosen<T: ValueEnum + Ord>(&self) -> BTreeSet<T> {
+        settings(|flag| !self.is_default(flag))
+    }
+
     /// Returns whether this flag is on the command line.
     pub(crate) fn is_typed(&self, flag: &str) -> bool {
         self.flags
             .get(flag)
             .is_some_and(|given| given.origin == COMMAND_LINE)
     }
+}
+
+/// Returns the values of an enum whose names are those of the selected flags.
+pub(crate) fn settings<T: ValueEnum + Ord>(is_selected: impl Fn(&str) -> bool) -> BTreeSet<T> {
+    let has_name = |it: &&T| {
+        it.to_possible_value()
+            .is_some_and(|it| is_selected(it.get_name()))
+    };
+    T::value_variants()
+        .iter()
+        .filter(has_name)
+        .cloned()
+        .collect()
 }
 
 #[cfg(test)]

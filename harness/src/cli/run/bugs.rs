@@ -16,11 +16,12 @@ use tribunal_session::options::values::{OnOff, job_count};
 use tribunal_session::options::{MessageFormat, ReportOptions};
 use tribunal_session::parallel::{in_parallel, jobs};
 use tribunal_session::publish::{Publisher, test_case};
+use tribunal_simulator::names::shown_name;
 
 use super::mutation::{Attempt, WAYS, by_exploration, hunt};
+use crate::cli::Resolved;
 use crate::cli::files::traces::property_label;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{Resolved, shown_name};
 
 const HELP: Help = Help {
     examples: &[

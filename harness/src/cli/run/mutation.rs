@@ -23,10 +23,10 @@ use tribunal_simulator::explore::{ExploreRequest, explore_protocol_with};
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::{PlanError, runner};
+use tribunal_simulator::spread::cases::hunt_by_statistics;
 use tribunal_simulator::{scenario, shrink};
 
 use super::explore::Args;
-use super::spread::cases::hunt_by_statistics;
 
 /// The methods that can be tried, in the order in which they are listed.
 pub const WAYS: &[FoundBy] = &[

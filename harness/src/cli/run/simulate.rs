@@ -1,7 +1,5 @@
 //! `tribunal simulate`: runs a workload against a simulated cluster under many seeds, with faults.
 
-mod export;
-
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,17 +7,17 @@ use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
 use tribunal_engine::util::parse::seconds;
 use tribunal_live::plan::LivePlan;
-use tribunal_report::exit::Exit;
+use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_session::options::values::job_count;
 use tribunal_session::options::{SeedOptions, VerdictOptions};
-use tribunal_session::parallel::jobs;
 use tribunal_session::sweep::{RUNS, Session};
+use tribunal_simulator::export::subject::Exporting;
+use tribunal_simulator::options::{SimulationOptions, described};
+use tribunal_simulator::plan::Plan;
 
-use self::export::Exporting;
 use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::simulation::{PlanArgs, described};
 
 const HELP: Help = Help {
     examples: &[
@@ -54,7 +52,7 @@ const HELP: Help = Help {
 #[command(with_help = HELP, mut_arg("guided_seed", |arg| arg.conflicts_with("seeds")))]
 pub(crate) struct Args {
     #[command(flatten)]
-    pub(crate) plan: PlanArgs,
+    pub(crate) plan: SimulationOptions,
 
     #[command(flatten)]
     pub(super) seeds: SeedOptions,
@@ -81,8 +79,24 @@ pub(crate) struct Args {
     pub(super) verdict: VerdictOptions,
 }
 
+/// Returns a plan for each workload, which its runtime has accepted.
+pub(crate) fn plans(options: &SimulationOptions) -> Result<Vec<Plan>, Failure> {
+    let plans = options.plans()?;
+    if options.is_live() {
+        plans
+            .iter()
+            .try_for_each(tribunal_live::plan::check)
+            .map_err(Failure::usage)?;
+    } else if cfg!(not(madsim)) {
+        note("note: using the plain runtime, because this binary was built without `--cfg madsim`");
+    }
+    Ok(plans)
+}
+
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
-    let mut plans = args.plan.plans()?;
+    let mut simulation = args.plan.clone();
+    simulation.chosen = resolved.chosen();
+    let mut plans = plans(&simulation)?;
     let workloads: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
     let name = format!("{}-{}", plans[0].protocol.name, workloads.join("-"));
     let is_live = args.plan.is_live();
@@ -94,24 +108,14 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
 
     let mut seeds = args.seeds.clone();
     seeds.seed = args.plan.guided_seed.or(seeds.seed);
-    plans.extend(args.plan.drawn(&plans, seeds.names_seeds(), resolved));
+    plans.extend(simulation.drawn(&plans, seeds.names_seeds()));
 
-    // Runs of real processes are slow, so the default is a single one. Guided runs are short, so more of them fit.
-    let (default_runs, default_jobs, run_time) = if is_live {
-        (1, Some(1), args.plan.time_limit)
-    } else if plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
-        (225, None, Duration::ZERO)
-    } else {
-        (200, None, Duration::ZERO)
-    };
-    let default_seeds = default_runs / sweep::runs_per_seed(&erased(&plans)) as u64;
     let options = sweep::Options {
-        jobs: jobs(args.jobs.or(default_jobs)),
         twice_every: args.check_determinism,
-        ..seeds.sweep(default_seeds, args.run_timeout + run_time, &args.verdict)?
+        ..simulation.sweep(&plans, &seeds, args.run_timeout, args.jobs, &args.verdict)?
     };
 
-    let what = described(&plans, args.plan.runtime, resolved);
+    let what = described(&plans, &simulation);
     if let Some(folder) = &args.export_events {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
         let session = Session::begin(&args.verdict, name, plans[0].protocol.name, resolved)?;

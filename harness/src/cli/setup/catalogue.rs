@@ -13,10 +13,9 @@ use tribunal_histories::{Format, SortedSet};
 use tribunal_maelstrom::codec::WorkloadCodec;
 use tribunal_protocols::registry::{Protocol, protocols};
 use tribunal_protocols::scenario::{SCENARIOS, Scenario};
+use tribunal_simulator::names::shown_name;
 use tribunal_simulator::plan::{SCHEDULES, Schedule};
 use tribunal_simulator::runner::runner;
-
-use crate::cli::plan::simulation::shown_name;
 
 /// All things of one kind.
 #[derive(Debug)]

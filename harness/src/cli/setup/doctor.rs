@@ -23,6 +23,7 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
 use tribunal_report::terminal::print_styled;
 use tribunal_session::options::OUT_DIR;
+use tribunal_simulator::names::protocol_named;
 use tribunal_simulator::plan::{Driver, Plan};
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
@@ -30,7 +31,6 @@ use tribunal_virtual_time::machine::{Forbidden, Lack};
 use tribunal_virtual_time::machine_lacks;
 
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::protocol_named;
 
 const HELP: Help = Help {
     examples: &[("tribunal doctor", "takes a few seconds")],

@@ -11,10 +11,10 @@ use tribunal_engine::plan::workload::{self, REGISTRY, System};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::paragraph::wrapped;
 use tribunal_session::options::MessageFormat;
+use tribunal_simulator::names::protocol_named;
 
 use super::catalogue::{Entry, SECTIONS, Section, workload_entry};
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::protocol_named;
 
 const HELP: Help = Help {
     examples: &[

@@ -19,12 +19,13 @@ use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
 use tribunal_session::files::TRACE_FILE;
 use tribunal_session::publish::Publisher;
+use tribunal_simulator::options::{Runtime, SimulationOptions};
 
 use super::{Args, Comparison, of_verdict};
 use crate::cli::Resolved;
 use crate::cli::files::traces::{Replay, is_audit, protocol_of, scenario_lesson};
 use crate::cli::plan::command_line;
-use crate::cli::plan::simulation::{PlanArgs, Runtime};
+use crate::cli::run::simulate;
 
 /// The origin of a trace.
 pub(super) enum Source {
@@ -34,8 +35,8 @@ pub(super) enum Source {
 }
 
 /// Returns the trace of a seed's run, and the run's verdict.
-pub(super) fn run_seed(plan: &PlanArgs, seed: u64) -> anyhow::Result<(Trace, Verdict)> {
-    let plans = plan.plans()?;
+pub(super) fn run_seed(plan: &SimulationOptions, seed: u64) -> anyhow::Result<(Trace, Verdict)> {
+    let plans = simulate::plans(plan)?;
     let [plan] = &*plans else {
         return Err(Failure::usage("a seed is replayed with one workload; name only one").into());
     };

@@ -16,14 +16,15 @@ use tribunal_session::interrupt::{self, unless_interrupted};
 use tribunal_session::options::MessageFormat;
 use tribunal_session::publish::test_case;
 use tribunal_simulator::claim::Overview;
+use tribunal_simulator::names::{protocol_named, shown_name};
 use tribunal_simulator::runner::runner;
 
 use super::facts;
 use super::flags::Args;
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
+use crate::cli::Resolved;
 use crate::cli::files::traces::property_label;
-use crate::cli::{Resolved, protocol_named, shown_name};
 
 const HEADING: &str = "verdict  search                               distinct      generated  depth    CPU s     MiB  settings";
 

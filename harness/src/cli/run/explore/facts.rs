@@ -8,10 +8,10 @@ use tribunal_exploration::{Engine, Fairness};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::explain::labelled;
 use tribunal_report::{Checked, Fact, Report};
+use tribunal_simulator::names::shown_name;
 
 use super::bounds;
 use super::searched::FinishedSearch;
-use crate::cli::shown_name;
 
 /// Adds the size and the assumptions of a search to a report. Other searches have exercised the properties in
 /// `elsewhere`.

@@ -20,13 +20,13 @@ use tribunal_report::exit::Failure;
 use tribunal_session::options::values::{job_count, named};
 use tribunal_session::options::{LIMITS, MessageFormat, ReportOptions};
 use tribunal_simulator::explore::ExploreRequest;
+use tribunal_simulator::names::planted_bugs;
+use tribunal_simulator::options::field;
 
 use super::bounds::{self, Grain};
 use super::long::LongSearch;
 use super::watch::Watcher;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::plan::simulation;
-use crate::cli::planted_bugs;
 
 const HELP: Help = Help {
     examples: &[
@@ -106,7 +106,7 @@ pub(crate) struct Args {
     pub(super) bugs: Vec<String>,
 
     /// Set a field of the protocol's configuration, such as pre_vote=false
-    #[arg(long, value_name = "FIELD=VALUE", value_parser = simulation::field)]
+    #[arg(long, value_name = "FIELD=VALUE", value_parser = field)]
     pub(super) set: Vec<(String, String)>,
 
     /// Properties to check, comma-separated: `all`, `none` for only the clients' history, names, or `-NAME` for all

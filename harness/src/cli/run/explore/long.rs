@@ -7,9 +7,9 @@ use tribunal_engine::util::parse::seconds;
 use tribunal_exploration::{SearchOptions, Shard, Storage, Workers};
 use tribunal_histories::SortedSet;
 use tribunal_report::exit::Failure;
+use tribunal_simulator::names::protocol_named;
 
 use super::flags::{Args, SearchOrder};
-use crate::cli::protocol_named;
 
 /// The file in a shard's run folder from which `tribunal campaign` merges the verdict.
 pub(crate) const SHARD_FILE: &str = "shard.json";

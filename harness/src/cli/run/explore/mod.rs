@@ -35,9 +35,10 @@ use tribunal_maelstrom as maelstrom;
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_session::interrupt;
+use tribunal_simulator::names::{protocol_named, shown_name};
 use tribunal_simulator::runner::runner;
 
-use crate::cli::{Resolved, protocol_named, shown_name};
+use crate::cli::Resolved;
 use flags::SearchOrder;
 use outcome::Outcome;
 use recommended::Rounds;

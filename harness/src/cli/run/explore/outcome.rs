@@ -14,6 +14,7 @@ use tribunal_report::{Fact, Report};
 use tribunal_session::publish::test_case;
 use tribunal_simulator::claim::{Overview, of_guided_runs};
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd};
+use tribunal_simulator::names::shown_name;
 
 use super::facts::{self, checkpoint_folder, not_reached};
 use super::flags::Args;
@@ -23,7 +24,6 @@ use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
 use super::sometimes::Witnesses;
 use super::{broken, deep};
-use crate::cli::shown_name;
 
 #[derive(Default)]
 pub(super) struct Outcome {

@@ -19,13 +19,13 @@ use tribunal_report::progress::now;
 use tribunal_simulator::claim::reached::unread_write;
 use tribunal_simulator::claim::{SearchSummary, Subject};
 use tribunal_simulator::explore::{ExploreRequest, config_of, doubts, explore_protocol_with};
+use tribunal_simulator::names::{protocol_named, shown_name};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
-use crate::cli::{protocol_named, shown_name};
 
 /// The properties that a correct protocol violates if a lease may last for any time.
 const NEED_CLOCKS: [&str; 5] = ["RI17", "RI18", "MP5", "MP9", LINEARIZABILITY];

@@ -10,13 +10,13 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::pages::diagram;
 use tribunal_report::progress::note;
 use tribunal_simulator::explore::{self, explore_protocol_with};
+use tribunal_simulator::names::shown_name;
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::front;
 use super::watch::Watcher;
 use crate::cli::files::traces::property_label;
-use crate::cli::shown_name;
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(

@@ -10,12 +10,12 @@ use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
 use tribunal_report::folder::write_trace;
 use tribunal_simulator::claim::Witness;
+use tribunal_simulator::names::shown_name;
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::report::Reporter;
 use super::searched::FinishedSearch;
-use crate::cli::shown_name;
 
 /// Returns the probes that `--sometimes` names, each by its text or a unique part of it.
 pub(super) fn probes(args: &Args, protocol: &Protocol) -> Result<Vec<&'static str>, Failure> {

@@ -14,7 +14,7 @@ const MARGIN: (f64, f64, f64, f64) = (56.0, 36.0, 16.0, 44.0);
 const COLOURS: [&str; 3] = ["#b2182b", "#2166ac", "#1b7837"];
 
 /// Returns the picture of some rows. Returns `None` if there is nothing to show.
-pub(crate) fn svg(rows: &[Row]) -> Option<String> {
+pub fn svg(rows: &[Row]) -> Option<String> {
     let mut panels: Vec<Panel> = rounds(rows).into_iter().collect();
     panels.extend(residues(rows));
     let width = panels.len() as f64 * WIDTH;

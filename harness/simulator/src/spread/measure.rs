@@ -11,12 +11,12 @@ use super::cases::Case;
 use super::rounds::{Spread, spread};
 
 #[derive(Clone, Copy)]
-pub(crate) struct Trials {
-    pub(crate) count: u64,
+pub struct Trials {
+    pub count: u64,
     /// The seed of all trials.
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// How many trials run at the same time.
-    pub(crate) jobs: usize,
+    pub jobs: usize,
 }
 
 /// Returns the number of rounds after which a trial always ends. It is many times what any trial needs.
@@ -43,7 +43,7 @@ pub(super) fn measure(
 
 /// The results of all trials of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(crate) struct Measurement {
+pub struct Measurement {
     pub(super) trials: u64,
     /// The round in which the last node that heard the update heard it.
     pub(super) rounds: Mean,
@@ -89,7 +89,7 @@ pub(super) fn sorted_rounds(outcomes: &[Spread]) -> Vec<u32> {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct Mean {
+pub(super) struct Mean {
     pub(super) mean: f64,
     /// The standard error.
     pub(super) error: f64,

@@ -181,7 +181,7 @@ mod tests {
     use tribunal_protocols::gossip::{Mode, Rumours};
 
     use super::*;
-    use crate::cli::run::spread::cases::Case;
+    use crate::spread::cases::Case;
 
     #[test]
     fn two_nodes_need_one_round() {

@@ -17,7 +17,7 @@ use super::reference::compare;
 
 /// What is measured: a row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Case {
+pub enum Case {
     /// S-G1, anti-entropy until all nodes know one update: the mode, and the number of nodes.
     AntiEntropy(Mode, usize),
     /// S-G2 and S-G3, rumour mongering without anti-entropy: the variant, the number of nodes, and `k`.
@@ -25,7 +25,7 @@ pub(crate) enum Case {
 }
 
 impl Case {
-    pub(crate) fn nodes(self) -> usize {
+    pub fn nodes(self) -> usize {
         match self {
             Self::AntiEntropy(_, nodes) | Self::Rumour(_, nodes, _) => nodes,
         }
@@ -61,7 +61,7 @@ impl Case {
 /// The result of comparing a measurement with its references.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub(crate) enum Judged {
+pub enum Judged {
     /// Everything that has a reference is within its tolerance.
     Within,
     /// Something is outside its tolerance.
@@ -74,16 +74,16 @@ pub(crate) enum Judged {
 
 /// A row of the table: a case, its measurement, and the judgement.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Row {
-    pub(crate) name: String,
-    pub(crate) nodes: usize,
+pub struct Row {
+    pub name: String,
+    pub nodes: usize,
     /// The property that is violated if the row is outside its tolerance: GI3, convergence within a number of rounds,
     /// or GI6, the coverage of rumours.
-    pub(crate) property: &'static str,
-    pub(crate) measured: Measurement,
+    pub property: &'static str,
+    pub measured: Measurement,
     /// The expected result, in words.
     expected: String,
-    pub(crate) judged: Judged,
+    pub judged: Judged,
     #[serde(skip)]
     pub(super) case: Case,
 }
@@ -92,7 +92,7 @@ impl Row {
     /// Measures a case and judges it. `ended` is called after every trial.
     ///
     /// The tolerances come from the sample, so a small one proves no deviation. A larger one decides then.
-    pub(crate) fn of(case: Case, bugs: Bugs, trials: Trials, ended: impl FnMut() + Send) -> Self {
+    pub fn of(case: Case, bugs: Bugs, trials: Trials, ended: impl FnMut() + Send) -> Self {
         let (row, count) = (
             Self::of_sample(case, bugs, trials, ended),
             default_trials(case).min(CONFIRMING_TRIALS),
@@ -161,11 +161,11 @@ impl fmt::Display for Row {
 /// The number of trials from which a sample has a reliable variance.
 const CONFIRMING_TRIALS: u64 = 500;
 
-pub(crate) const HEADING: &str = "spread by               nodes  trials   rounds  p99   residue  P(all)  contacts  messages  \
+pub const HEADING: &str = "spread by               nodes  trials   rounds  p99   residue  P(all)  contacts  messages  \
                                expected";
 
 /// Returns the default number of trials for a case, which take at most a few minutes.
-pub(crate) fn default_trials(case: Case) -> u64 {
+pub fn default_trials(case: Case) -> u64 {
     match (case, case.nodes()) {
         (Case::Rumour(..), ..=100) => 10_000,
         (Case::Rumour(Rumours::ForwardOnce, ..), _) => 2_000,
@@ -178,7 +178,7 @@ pub(crate) fn default_trials(case: Case) -> u64 {
 }
 
 /// Returns the cases of S-G1: three modes for each size.
-pub(crate) fn anti_entropy(nodes: &[usize]) -> Vec<Case> {
+pub fn anti_entropy(nodes: &[usize]) -> Vec<Case> {
     let modes = [Mode::Push, Mode::Pull, Mode::PushPull].into_iter();
     let of = |mode| {
         nodes
@@ -189,7 +189,7 @@ pub(crate) fn anti_entropy(nodes: &[usize]) -> Vec<Case> {
 }
 
 /// Returns the cases of S-G2: forward-once to k others, including small clusters in which missed nodes are visible.
-pub(crate) fn fan_out() -> Vec<Case> {
+pub fn fan_out() -> Vec<Case> {
     let large = (2..=8).map(|k| (1000, k));
     let small = [(10, 3), (10, 5), (100, 5), (100, 8)];
     let case = |(nodes, k)| Case::Rumour(Rumours::ForwardOnce, nodes, k);
@@ -197,7 +197,7 @@ pub(crate) fn fan_out() -> Vec<Case> {
 }
 
 /// Returns the cases of S-G3: the rules by which Demers' nodes lose interest.
-pub(crate) fn demers() -> Vec<Case> {
+pub fn demers() -> Vec<Case> {
     let variants = [
         Rumours::BlindCoin,
         Rumours::FeedbackCoin,
@@ -209,7 +209,7 @@ pub(crate) fn demers() -> Vec<Case> {
 }
 
 /// Looks for a planted bug by statistics. Returns the first row that is outside its tolerance with the bug switched on.
-pub(crate) fn hunt_by_statistics(bugs: Bugs) -> Option<Row> {
+pub fn hunt_by_statistics(bugs: Bugs) -> Option<Row> {
     let cases = [
         (Case::AntiEntropy(Mode::Push, 64), 300),
         (Case::AntiEntropy(Mode::PushPull, 64), 300),

@@ -1,29 +1,29 @@
-//! The flags that determine a run, and the plans that follow from them.
+//! The options that determine the run of a built-in protocol, and the plans that follow from them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use tribunal_audit::load::{CLIENTS_MAX, key_count};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::plan::workload::{self, ANY, TransactionShape};
+use tribunal_engine::search::sweep;
+use tribunal_engine::subject::erased;
 use tribunal_engine::util::parse::{seconds, seed};
 use tribunal_engine::util::quantity::counted;
-use tribunal_engine::util::spelling;
 use tribunal_histories::SortedSet;
-use tribunal_live as live;
-use tribunal_protocols::registry::{PROTOCOLS, Protocol, protocols};
-use tribunal_protocols::{Bugs, transaction};
+use tribunal_protocols::registry::PROTOCOLS;
+use tribunal_protocols::transaction;
 use tribunal_report::exit::Failure;
-use tribunal_report::progress::note;
-use tribunal_session::options::WORKLOAD;
-use tribunal_session::options::values::{OnOff, RATE_MAX};
-use tribunal_simulator::plan::{Driver, Plan, Schedule};
-use tribunal_simulator::runner::runner;
+use tribunal_session::options::values::{CLIENTS_MAX, OnOff, RATE_MAX, key_count};
+use tribunal_session::options::{ReportOptions, SeedOptions, WORKLOAD};
+use tribunal_session::parallel;
 
-use crate::cli::Resolved;
+use crate::names::{planted_bugs, protocol_named, shown_name};
+use crate::plan::{Driver, Plan, Schedule};
+use crate::runner::runner;
 
 /// The runtime that drives a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Runtime {
+pub enum Runtime {
     /// Nodes run under madsim, with the same host loop as real processes
     Madsim,
     /// A plain event loop that takes the same steps, several times faster
@@ -35,7 +35,7 @@ pub(crate) enum Runtime {
 // The flags that, with a seed, determine a run.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = WORKLOAD)]
-pub(crate) struct PlanArgs {
+pub struct SimulationOptions {
     /// The protocol (see `tribunal list protocols`) [default: raft]
     #[arg(value_name = "PROTOCOL", conflicts_with = "protocol")]
     which: Option<String>,
@@ -74,7 +74,7 @@ pub(crate) struct PlanArgs {
 
     /// Reproduce a guided run from its seed
     #[arg(long, value_name = "S", value_parser = seed, conflicts_with = "seed")]
-    pub(crate) guided_seed: Option<u64>,
+    pub guided_seed: Option<u64>,
 
     /// How to choose the next event: swarm, latency, random or pct (see `tribunal list schedules`)
     #[arg(long, value_name = "NAME", default_value = "swarm")]
@@ -83,12 +83,12 @@ pub(crate) struct PlanArgs {
 
     /// The runtime that drives the cluster
     #[arg(long, value_name = "NAME", default_value = DEFAULT_RUNTIME, env = "TRIBUNAL_RUNTIME")]
-    pub(crate) runtime: Runtime,
+    pub runtime: Runtime,
 
     /// Length of one run with `--runtime live`
     #[arg(long, value_name = "TIME", default_value = "10s")]
     #[arg(env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
-    pub(crate) time_limit: Duration,
+    pub time_limit: Duration,
 
     /// Planted bugs to turn on, comma-separated (see `tribunal list bugs`)
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
@@ -96,7 +96,7 @@ pub(crate) struct PlanArgs {
 
     /// Set a field of the protocol's configuration, such as pre_vote=false
     #[arg(long, value_name = "FIELD=VALUE", value_parser = field)]
-    pub(crate) set: Vec<(String, String)>,
+    pub set: Vec<(String, String)>,
 
     /// Check all of the protocol's properties, or none and only the clients' history
     #[arg(long, value_name = "all|none", default_value = "all")]
@@ -133,41 +133,37 @@ pub(crate) struct PlanArgs {
     #[arg(long, value_name = "N", default_value = "300000")]
     #[arg(env = "TRIBUNAL_MAX_EVENTS")]
     max_events: u64,
+
+    /// The settings that the user has chosen, even if they have their default values.
+    #[arg(skip)]
+    pub chosen: BTreeSet<Setting>,
+}
+
+/// The options whose defaults leave a choice to the seeds, or are not worth a mention. Each has the name of its flag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub enum Setting {
+    Bugs,
+    Clients,
+    Faults,
+    Keys,
+    MaxEvents,
+    Nodes,
+    Ops,
+    Rate,
+    Runtime,
+    Schedule,
+    Set,
+    StayDown,
 }
 
 /// A build without madsim uses the plain loop, which takes the same steps, and says so.
 const DEFAULT_RUNTIME: &str = if cfg!(madsim) { "madsim" } else { "plain" };
 
-pub(crate) fn field(text: &str) -> Result<(String, String), String> {
+pub fn field(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
         _ => Err("expected FIELD=VALUE, such as pre_vote=false".to_owned()),
     }
-}
-
-pub(crate) fn protocol_named(name: &str) -> Result<&'static Protocol, Failure> {
-    let found =
-        protocols().find(|protocol| protocol.name == name || shown_name(protocol.name) == name);
-    found.ok_or_else(|| {
-        let names: Vec<_> = protocols()
-            .map(|protocol| shown_name(protocol.name))
-            .collect();
-        Failure::usage(spelling::unknown(
-            "protocol ",
-            name,
-            names.iter().map(String::as_str),
-        ))
-    })
-}
-
-/// Returns the name of a protocol as users see it: `multi-paxos`. Files and JSON have `multi_paxos`.
-pub(crate) fn shown_name(protocol: &str) -> String {
-    protocol.replace('_', "-")
-}
-
-pub(crate) fn planted_bugs(protocol: &Protocol, ids: &[String]) -> Result<Bugs, Failure> {
-    let ids = ids.iter().map(|id| id.trim()).filter(|id| !id.is_empty());
-    protocol.bugs_named(ids).map_err(Failure::usage)
 }
 
 fn all_or_none(text: &str) -> Result<OnOff, &'static str> {
@@ -187,13 +183,13 @@ fn client_count(text: &str) -> Result<usize, String> {
     }
 }
 
-impl PlanArgs {
-    pub(crate) fn is_live(&self) -> bool {
+impl SimulationOptions {
+    pub fn is_live(&self) -> bool {
         self.runtime == Runtime::Live
     }
 
-    /// Returns a plan for each workload. There is always at least one.
-    pub(crate) fn plans(&self) -> Result<Vec<Plan>, Failure> {
+    /// Returns a plan for each workload. There is always at least one. The live runtime must still check its own.
+    pub fn plans(&self) -> Result<Vec<Plan>, Failure> {
         let name = self.which.as_ref().unwrap_or(&self.protocol);
         let protocol = protocol_named(name)?;
         let bugs = planted_bugs(protocol, &self.bugs)?;
@@ -237,12 +233,9 @@ impl PlanArgs {
                 requires_coverage: self.require_coverage,
                 ..Plan::usual(protocol, entry)
             };
-            let checked = if self.is_live() {
-                live::plan::check(&plan)
-            } else {
-                runner.check(&plan)
-            };
-            checked.map_err(Failure::usage)?;
+            if !self.is_live() {
+                runner.check(&plan).map_err(Failure::usage)?;
+            }
             Ok(plan)
         };
         match &self.workload[..] {
@@ -257,30 +250,10 @@ impl PlanArgs {
 /// sizes catch quorums of exactly half.
 const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
 
-/// The flags that can make probes unreachable.
-const NARROWING_FLAGS: [&str; 11] = [
-    "bugs",
-    "clients",
-    "faults",
-    "keys",
-    "max-events",
-    "nodes",
-    "ops",
-    "rate",
-    "schedule",
-    "set",
-    "stay-down",
-];
-
-impl PlanArgs {
+impl SimulationOptions {
     /// Returns the plans from which seeds draw besides the first one. There are none if the user names a workload or
     /// seeds, because a seed must keep naming the same run.
-    pub(crate) fn drawn(
-        &self,
-        plans: &[Plan],
-        names_seeds: bool,
-        resolved: &Resolved,
-    ) -> Vec<Plan> {
+    pub fn drawn(&self, plans: &[Plan], names_seeds: bool) -> Vec<Plan> {
         let draws = match &self.workload[..] {
             [] => !names_seeds,
             [name] => name == ANY,
@@ -291,7 +264,7 @@ impl PlanArgs {
         }
 
         let nodes = [usize::from(self.nodes)];
-        let sizes = if resolved.is_default("nodes") {
+        let sizes = if !self.chosen.contains(&Setting::Nodes) {
             &SIZES[..]
         } else {
             &nodes
@@ -308,12 +281,12 @@ impl PlanArgs {
             return drawn;
         }
 
-        // Only the built-in protocols are known to reach every probe.
+        // Only the built-in protocols are known to reach every probe, and only with their defaults.
         let is_built_in = PROTOCOLS
             .iter()
             .any(|built_in| built_in.name == plans[0].protocol.name);
         let reaches_all =
-            draws && is_built_in && NARROWING_FLAGS.iter().all(|flag| resolved.is_default(flag));
+            draws && is_built_in && self.chosen.iter().all(|it| *it == Setting::Runtime);
         let guided = plans.iter().chain(&drawn).map(|plan| Plan {
             reaches_all,
             ..plan.guided()
@@ -322,18 +295,37 @@ impl PlanArgs {
     }
 }
 
+impl SimulationOptions {
+    /// Returns the options of a sweep over these plans. A run that is stuck for `run_timeout` is stopped.
+    pub fn sweep(
+        &self,
+        plans: &[Plan],
+        seeds: &SeedOptions,
+        run_timeout: Duration,
+        jobs: Option<u16>,
+        report: &ReportOptions,
+    ) -> Result<sweep::Options, Failure> {
+        // Runs of real processes are slow, so the default is a single one. Guided runs are short, so more of them fit.
+        let (default_runs, default_jobs, run_time) = if self.is_live() {
+            (1, Some(1), self.time_limit)
+        } else if plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
+            (225, None, Duration::ZERO)
+        } else {
+            (200, None, Duration::ZERO)
+        };
+        let default_seeds = default_runs / sweep::runs_per_seed(&erased(plans)) as u64;
+
+        Ok(sweep::Options {
+            jobs: parallel::jobs(jobs.or(default_jobs)),
+            ..seeds.sweep(default_seeds, run_timeout + run_time, report)?
+        })
+    }
+}
+
 fn driver(runtime: Runtime) -> Result<Driver, Failure> {
     match runtime {
-        Runtime::Plain => {
-            if cfg!(not(madsim)) {
-                note(
-                    "note: using the plain runtime, because this binary was built without `--cfg madsim`",
-                );
-            }
-            Ok(Driver::Plain)
-        }
         // The run of a live cluster is not simulated, whatever its seed is.
-        Runtime::Live => Ok(Driver::Plain),
+        Runtime::Plain | Runtime::Live => Ok(Driver::Plain),
         Runtime::Madsim if cfg!(madsim) => Ok(Driver::Madsim),
         Runtime::Madsim => Err(Failure::unavailable(
             "this binary was built without the madsim runtime; use `--runtime plain`, which takes the same steps, \
@@ -343,7 +335,7 @@ fn driver(runtime: Runtime) -> Result<Driver, Failure> {
 }
 
 /// Describes the runs in a few words: `raft, 1 to 5 nodes, 7 workloads`. Settings are named unless they are the defaults.
-pub(crate) fn described(plans: &[Plan], runtime: Runtime, resolved: &Resolved) -> String {
+pub fn described(plans: &[Plan], options: &SimulationOptions) -> String {
     let plan = &plans[0];
     let sizes = plans.iter().map(|plan| plan.nodes);
     let sizes = match (sizes.clone().min(), sizes.max()) {
@@ -357,20 +349,20 @@ pub(crate) fn described(plans: &[Plan], runtime: Runtime, resolved: &Resolved) -
         format!("workload {}", Vec::from_iter(workloads).join(","))
     };
 
-    let runtime = match runtime {
+    let runtime = match options.runtime {
         Runtime::Live => "live",
         Runtime::Madsim | Runtime::Plain => plan.driver.name(),
     };
     let settings = [
-        ("faults", &*plan.nemesis.to_string()),
-        ("schedule", plan.schedule.name),
-        ("runtime", runtime),
+        (Setting::Faults, "faults", &*plan.nemesis.to_string()),
+        (Setting::Schedule, "schedule", plan.schedule.name),
+        (Setting::Runtime, "runtime", runtime),
     ];
     let settings = settings
         .iter()
-        .filter(|(flag, _)| !resolved.is_default(flag));
+        .filter(|(setting, ..)| options.chosen.contains(setting));
 
     let mut parts = vec![shown_name(plan.protocol.name), sizes, workloads];
-    parts.extend(settings.map(|(flag, value)| format!("{flag} {value}")));
+    parts.extend(settings.map(|(_, name, value)| format!("{name} {value}")));
     parts.join(", ")
 }

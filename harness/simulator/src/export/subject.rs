@@ -8,11 +8,12 @@ use std::{fs, io};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject};
 use tribunal_report::exit::Failure;
-use tribunal_simulator::export::Export;
-use tribunal_simulator::plan::Plan;
+
+use crate::export::Export;
+use crate::plan::Plan;
 
 /// A plan that exports the runs of a sweep, but not those that shrink a failure.
-pub(super) struct Exporting<'a> {
+pub struct Exporting<'a> {
     plan: &'a Plan,
     /// The position of the plan in the sweep, because a seed may run several plans.
     index: usize,
@@ -22,11 +23,7 @@ pub(super) struct Exporting<'a> {
 
 impl<'a> Exporting<'a> {
     /// Creates the folder, and returns a subject for each plan.
-    pub(super) fn begin(
-        plans: &'a [Plan],
-        is_live: bool,
-        folder: &'a Path,
-    ) -> Result<Vec<Self>, Failure> {
+    pub fn begin(plans: &'a [Plan], is_live: bool, folder: &'a Path) -> Result<Vec<Self>, Failure> {
         if is_live {
             return Err(Failure::usage("--export-events needs a simulated runtime"));
         }
@@ -60,7 +57,7 @@ impl<'a> Exporting<'a> {
     }
 
     /// Fails if some run could not be written.
-    pub(super) fn finish(self) -> Result<(), Failure> {
+    pub fn finish(self) -> Result<(), Failure> {
         let Self { folder, error, .. } = self;
         error.into_inner().map_or(Ok(()), |error| {
             Err(Failure::cannot("write to", folder)(error))
