@@ -20,6 +20,7 @@ use tribunal_audit::server::{NetworkKind, TRIAL};
 use tribunal_audit::world::{INNER_RUN, InnerRun, child};
 use tribunal_engine::util::command::program;
 use tribunal_engine::util::log;
+use tribunal_explore::mutation::score;
 use tribunal_histories::file::Mark;
 use tribunal_live::node_process;
 use tribunal_live::node_process::NodeArgs;
@@ -43,7 +44,6 @@ use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::campaign::plan::Defaults;
 use run::job::{Job, RUN_JOB};
-pub use run::mutation;
 use run::{audit, bugs, campaign, explore, simulate, spread};
 pub use setup::manual::PAGES;
 pub use setup::{catalogue, reference};
@@ -212,7 +212,7 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
         CliCommand::Replay(args) => replay::run(args, &resolved),
         CliCommand::Shrink(args) => shrink::run(args, &resolved),
         CliCommand::Explore(args) => explore::run(args, &resolved),
-        CliCommand::Bugs(args) => bugs::run(args, &resolved),
+        CliCommand::Bugs(args) => score::run(&args.options, &resolved),
         CliCommand::Spread(args) => spread::run(args, &resolved),
         CliCommand::Campaign(args) => campaign::run(args, &resolved),
         CliCommand::Serve(args) => serve::run(args),
@@ -390,6 +390,23 @@ mod tests {
     #[test]
     fn the_flag_reference_is_up_to_date() {
         flag_reference::assert_is_current(&flag_reference::markdown(&built()));
+    }
+
+    #[test]
+    fn every_setting_has_a_flag() {
+        fn assert_has_flags<T: clap::ValueEnum + Ord>(name: &str) {
+            let program = command();
+            let flags = program.find_subcommand(name).unwrap();
+            let has = |flag: &str| flags.get_arguments().any(|it| it.get_long() == Some(flag));
+            assert_eq!(
+                profile::settings::<T>(has).len(),
+                T::value_variants().len(),
+                "{name}"
+            );
+        }
+
+        assert_has_flags::<tribunal_explore::Setting>("explore");
+        assert_has_flags::<tribunal_simulator::options::Setting>("simulate");
     }
 
     #[test]

@@ -2,4 +2,3 @@
 
 pub(crate) mod clean;
 pub(crate) mod recording;
-pub(crate) mod traces;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use tribunal_engine::investigate::regression::{Regression, State, file};
+use tribunal_explore::is_exploration;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::note;
@@ -17,7 +18,6 @@ use tribunal_session::options::{MessageFormat, OUT_DIR};
 
 use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::run::explore::kept::is_exploration;
 
 const HELP: Help = Help {
     examples: &[

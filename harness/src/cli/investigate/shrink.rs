@@ -14,6 +14,8 @@ use tribunal_engine::util::machine::memory_or_auto;
 use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_engine::util::{command, log};
+use tribunal_explore::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
+use tribunal_explore::{Watcher, near};
 use tribunal_histories::Trace;
 use tribunal_maelstrom as maelstrom;
 use tribunal_report::exit::{Exit, Failure, interrupted};
@@ -30,10 +32,8 @@ use tribunal_simulator::shrink::{Shrunk, shrink};
 
 use crate::cli::Resolved;
 use crate::cli::files::recording::{Recording, before_shrinking};
-use crate::cli::files::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
 use crate::cli::judge::check;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::run::explore::{Watcher, near};
 use crate::cli::run::job::Job;
 
 const HELP: Help = Help {

@@ -102,7 +102,7 @@ impl Job {
             }
             CliCommand::Simulate(args) => (args.seeds, args.verdict),
             CliCommand::Explore(args) => {
-                let report = args.report.clone();
+                let report = args.options.report.clone();
                 (
                     SeedOptions::default(),
                     VerdictOptions {
@@ -244,8 +244,10 @@ impl Job {
                 simulate::run(&args, &resolved)
             }
             CliCommand::Explore(mut args) if self.parameters.is_empty() => {
-                args.report = self.verdict.report;
-                args.accept_untested.extend(self.verdict.accept_untested);
+                args.options.report = self.verdict.report;
+                args.options
+                    .accept_untested
+                    .extend(self.verdict.accept_untested);
                 explore::run(&args, &resolved)
             }
             CliCommand::Explore(_) => Err(Failure::usage(

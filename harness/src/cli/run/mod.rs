@@ -5,6 +5,5 @@ pub(crate) mod bugs;
 pub(crate) mod campaign;
 pub(crate) mod explore;
 pub(crate) mod job;
-pub mod mutation;
 pub(crate) mod simulate;
 pub(crate) mod spread;

@@ -4,7 +4,7 @@
 //! If a row changes, then a protocol, a property or a reduction has changed. Commit the new row only if you know which,
 //! and why the counterexample differs: `tribunal bugs RF1 --method exploration` prints it.
 
-use tribunal::cli::mutation::{Attempt, hunt};
+use tribunal_explore::mutation::{Attempt, hunt};
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
 

@@ -1,9 +1,9 @@
 //! A shrunk failure shows its cause: a correct cluster that takes the same steps does not fail.
 
-use tribunal::cli::mutation;
 use tribunal_checkers::{Answer, CheckRequest, Limits, check_history};
 use tribunal_engine::judge::outcomes::{LIVENESS, violated_by};
 use tribunal_engine::subject::Subject;
+use tribunal_explore::mutation;
 use tribunal_histories::{BuildOptions, History, Trace};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::cluster::Setup;

@@ -1,7 +1,7 @@
 //! Every planted bug is found in each way in which it should be found: within its budget, and for a reason that the
 //! registry lists. A push tries every fifth bug.
 
-use tribunal::cli::mutation::{WAYS, hunt};
+use tribunal_explore::mutation::{WAYS, hunt};
 use tribunal_protocols::bugs::FoundBy;
 use tribunal_protocols::registry::PROTOCOLS;
 

@@ -7,12 +7,12 @@ use anyhow::{Context, Result, bail};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::regression::{Regression, State, file};
+use tribunal_explore::is_exploration;
 use tribunal_session::files::keepable::REFINED_FILE;
 use tribunal_session::files::scratch::scratch_folder;
 use tribunal_session::options::VerdictOptions;
 
 use crate::cli::Resolved;
-use crate::cli::run::explore::kept::is_exploration;
 use crate::cli::run::job::Job;
 
 /// The number of runs near an entry. The first is its exact run, which usually fails.

@@ -6,13 +6,13 @@ use std::process::Command;
 
 use tribunal_audit::world::recorded_audit;
 use tribunal_engine::investigate::regression::file;
+use tribunal_explore::is_exploration;
+use tribunal_explore::traces::{Replay, is_audit};
 use tribunal_histories::Trace;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_session::files::REGRESSION_FILE;
 
-use crate::cli::files::traces::{Replay, is_audit};
 use crate::cli::plan::profile::Resolved;
-use crate::cli::run::explore::kept::is_exploration;
 use crate::cli::run::job::{EXITS, Job};
 
 pub(super) struct Rerun<'a> {

@@ -10,6 +10,7 @@ use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command;
 use tribunal_engine::util::quantity::counted;
+use tribunal_explore::traces::{Replay, is_audit, protocol_of, scenario_lesson};
 use tribunal_histories::Trace;
 use tribunal_live::cross_replay::{CrossError, ReplayBackend, cross_replay};
 use tribunal_report::directory::{kept, new_directory};
@@ -23,7 +24,6 @@ use tribunal_simulator::options::{Runtime, SimulationOptions};
 
 use super::{Args, Comparison, of_verdict};
 use crate::cli::Resolved;
-use crate::cli::files::traces::{Replay, is_audit, protocol_of, scenario_lesson};
 use crate::cli::plan::command_line;
 use crate::cli::run::simulate;
 

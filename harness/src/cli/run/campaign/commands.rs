@@ -27,7 +27,7 @@ fn test_of(cell: &SeedlessCommand) -> anyhow::Result<Test> {
             AuditPlan::File(args) => Test::Server(Box::new(args.options)),
             AuditPlan::Maelstrom(args) => Test::Program(args.options.command()),
         },
-        CliCommand::Explore(args) => Test::Search(Box::new(args)),
+        CliCommand::Explore(args) => Test::Search(Box::new(args.options)),
         _ => Test::Simulation,
     })
 }

@@ -24,6 +24,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::util::quantity::counted;
+use tribunal_explore as explore;
 use tribunal_report::directory::kept;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
@@ -36,7 +37,6 @@ use tribunal_session::publish::Publisher;
 
 use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::run::explore;
 use merged::{Merged, Purpose};
 use numbers::{Numbers, numbers};
 use plan::ShardPlan;

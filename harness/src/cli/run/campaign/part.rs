@@ -8,6 +8,7 @@ use std::process::Output;
 use tempfile::TempDir;
 use tribunal_audit::server;
 use tribunal_audit::world::NODES;
+use tribunal_explore::SHARD_FILE;
 use tribunal_histories::Digest;
 use tribunal_report::exit::Failure;
 use tribunal_session::files::corpus;
@@ -18,7 +19,6 @@ use super::plan::SeedlessCommand;
 use super::programs::Programs;
 use super::shard::{PartResult, Shard, corpus_file};
 use super::test::Test;
-use crate::cli::run::explore::SHARD_FILE;
 
 /// The run folder of a job, below the folder of its part.
 const RUN: &str = "out/latest";

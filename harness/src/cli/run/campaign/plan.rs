@@ -9,12 +9,12 @@ use serde_json::json;
 use tribunal_audit::server::Settings;
 use tribunal_engine::util::parse::seeds;
 use tribunal_engine::util::{renamed, secrets};
+use tribunal_explore as explore;
 use tribunal_histories::{Digest, SortedMap};
 use tribunal_report::directory::{refuse_newer, write_json};
 use tribunal_report::exit::Failure;
 
 use super::test::Test;
-use crate::cli::run::explore;
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;

@@ -3,24 +3,23 @@
 use std::fs;
 
 use tribunal_audit::server;
+use tribunal_explore as explore;
 use tribunal_histories::Digest;
 use tribunal_report::exit::Failure;
-
-use crate::cli::run::explore;
 
 pub(crate) enum Test {
     Simulation,
     Server(Box<server::Options>),
     /// The audit of a Maelstrom program with this command.
     Program(Vec<String>),
-    Search(Box<explore::Args>),
+    Search(Box<explore::Options>),
     /// A command that this build cannot parse, with the reason. Its stored results still count.
     Unreadable(String),
 }
 
 impl Test {
     /// Returns the options of an exploration.
-    pub(super) fn search(&self) -> Result<&explore::Args, Failure> {
+    pub(super) fn search(&self) -> Result<&explore::Options, Failure> {
         match self {
             Self::Search(options) => Ok(options),
             Self::Unreadable(why) => Err(Failure::usage(why)),

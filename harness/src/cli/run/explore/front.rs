@@ -8,16 +8,38 @@ use std::time::Duration;
 
 use tiny_http::{Request, Response, Server};
 use tribunal_engine::util::deadline::Deadline;
+use tribunal_report::exit::Failure;
+use tribunal_report::progress::note;
 
 use crate::cli::report::serve::host::{REFUSAL, is_local};
 
 /// The longest wait of a request for the explorer to start.
 const STARTUP: Duration = Duration::from_secs(10);
 
+/// Passes requests on to the explorer of a subject. Returns the address for browsers, and that for the explorer.
+pub(super) fn listen(
+    address: SocketAddr,
+    subject: &str,
+) -> Result<(SocketAddr, SocketAddr), Failure> {
+    let server = Server::http(address).map_err(|error| {
+        Failure::unavailable(format!(
+            "cannot listen on {address}: {error}; choose another address with `--serve ADDRESS`"
+        ))
+    })?;
+    let address = server.server_addr().to_ip().unwrap_or(address);
+    let explorer = hidden_address().map_err(Failure::unavailable)?;
+
+    thread::spawn(move || run(&server, !address.ip().is_loopback(), explorer));
+    note(&format!(
+        "exploring {subject} at http://{address}/ (Ctrl-C to stop)"
+    ));
+    Ok((address, explorer))
+}
+
 /// Returns a free address for the explorer that a web page cannot guess. All of 127.0.0.0/8 is loopback on Linux, and
 /// other systems have only 127.0.0.1.
 #[expect(clippy::disallowed_types, reason = "the address must be unpredictable")]
-pub(super) fn hidden_address() -> io::Result<SocketAddr> {
+fn hidden_address() -> io::Result<SocketAddr> {
     let [a, b, c, ..] = std::hash::RandomState::new().hash_one(0).to_le_bytes();
     let candidates = [
         Ipv4Addr::new(127, a, b, c.clamp(1, 254)),
@@ -27,7 +49,7 @@ pub(super) fn hidden_address() -> io::Result<SocketAddr> {
 }
 
 /// Passes requests on to the explorer, forever. A server that `is_public` has names that we do not know.
-pub(super) fn run(server: &Server, is_public: bool, explorer: SocketAddr) {
+fn run(server: &Server, is_public: bool, explorer: SocketAddr) {
     for request in server.incoming_requests() {
         let (status, body) = if is_public || is_local(&request) {
             let failed = |error| {

@@ -1,235 +1,96 @@
 //! `tribunal explore`: visits every state of a small cluster within bounds.
 
-mod all;
-mod bounds;
-mod broken;
-mod deep;
-mod facts;
-mod flags;
 mod front;
-pub(crate) mod kept;
-mod long;
-pub(crate) mod near;
-mod outcome;
-mod presets;
-mod program;
-mod recommended;
-mod report;
-mod scope;
-mod searched;
-mod serve;
-mod sometimes;
-mod watch;
-mod wider;
 
-pub(crate) use bounds::reductions;
-pub(crate) use flags::Args;
-pub(crate) use long::{SHARD_FILE, WORKERS_MAX, peer};
-pub(crate) use watch::Watcher;
-
-use std::time::Duration;
-
-use tribunal_checkers::Answer;
-use tribunal_exploration::Cut;
-use tribunal_maelstrom as maelstrom;
-use tribunal_protocols::registry::Protocol;
+use tribunal_explore::{Options, near, unused_flags};
 use tribunal_report::exit::{Exit, Failure};
-use tribunal_session::interrupt;
-use tribunal_simulator::names::{protocol_named, shown_name};
-use tribunal_simulator::runner::runner;
 
 use crate::cli::Resolved;
-use flags::SearchOrder;
-use outcome::Outcome;
-use recommended::Rounds;
-use report::Reporter;
-use searched::FinishedSearch;
+use crate::cli::files::recording::Recording;
+use crate::cli::plan::help::{Help, WithHelp};
+use crate::cli::plan::profile::settings;
 
-/// The time limit of each recommended search. The default one must also end in a test build on a busy machine.
-const RECOMMENDED_TIME: Duration = Duration::from_secs(600);
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal explore maelstrom -w lin-kv -- ./raft.py",
+            "your program, with growing bounds for a few minutes",
+        ),
+        (
+            "tribunal explore paxos",
+            "the quick searches, and those around deep states",
+        ),
+        (
+            "tribunal explore zab --budget 10m",
+            "wider and wider bounds, for ten minutes",
+        ),
+        (
+            "tribunal explore paxos --search 3-ballots --checkpoint night --resume",
+            "a long search that survives interruptions",
+        ),
+        (
+            "tribunal explore raft --search 4-terms --worker 0 --peers a:7400,b:7400",
+            "one search on the machines a and b",
+        ),
+        (
+            "tribunal explore raft --terms 1 --crashes 1 --timeouts 1 --client 'write x 1'",
+            "your own bounds",
+        ),
+        (
+            "tribunal explore raft --bugs RF5 --crashes 1 --terms 1 --timeouts 2",
+            "find a planted bug",
+        ),
+        (
+            "tribunal explore raft --terms 2 --timeouts 2 --sometimes 'leader stepped down'",
+            "the shortest trace to a condition",
+        ),
+        (
+            "tribunal explore --near target/tribunal/latest",
+            "the shortest trace to a known failure",
+        ),
+    ],
+    common: &[
+        "workload", "bugs", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
+        "quiet", "verbose",
+    ],
+    notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
+            and searches around rare states that guided simulation reaches. That takes about a minute. Bounds without \
+            --client, --timeouts, --terms, --begin or --finally change only the default search, which keeps its clients.\n\n\
+            For a Maelstrom program, it raises --actors, --timeouts and the operations of --client, unless they are given, and \
+            reports the largest bounds that it completed.\n\n\
+            The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
+            unknown.",
+};
+
+/// Model-check a small cluster: visit every state within bounds
+#[derive(Clone, Debug, clap::Args)]
+#[command(with_help = HELP)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    pub(crate) options: Options,
+}
 
 pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
-    let mut args = args.clone();
-    if args.protocol == maelstrom::SUBJECT {
-        return program::run(&args, resolved);
-    }
-    program::refuse_flags(&args, resolved)?;
-
-    let is_one_search = args.is_one_search();
-    args.time = time_of_each_search(&args, resolved);
-    let args = &args;
-
-    if let Some(path) = &args.near {
-        return near::run(args, resolved, path);
-    }
-    let is_every_protocol = args.protocol == "all";
-    if args.all_searches && (is_every_protocol || !resolved.is_typed("budget")) {
-        return all::run(args, resolved);
-    }
-    if is_every_protocol {
-        return Err(
-            Failure::usage("`all` needs --all-searches; add it, or name a protocol").into(),
-        );
+    let mut options = args.options.clone();
+    // A value from a variable or a profile is meant for all commands.
+    let mut unused = unused_flags(&options).into_iter();
+    if let Some((_, why)) = unused.find(|(flag, _)| resolved.is_typed(flag)) {
+        return Err(Failure::usage(why).into());
     }
 
-    let protocol = protocol_named(&args.protocol).map_err(|mut failure| {
-        if args.protocol.contains(['.', '/']) {
-            failure.message +=
-                "; for your own program, use `tribunal explore maelstrom -w lin-kv -- COMMAND`";
-        }
-        failure
-    })?;
-    check_operations(args, protocol)?;
-    sometimes::probes(args, protocol)?;
-    let main = args.main_search(protocol, resolved)?;
-    if is_one_search {
-        main.check_breaks()?;
-    }
-    if let Some(address) = args.serve {
-        return serve::run(&main, protocol, address);
-    }
-    if args.long.is_wanted()
-        && (args.strategy != SearchOrder::Bfs || main.strategy == SearchOrder::Random)
-    {
-        return Err(Failure::usage(
-            "--checkpoint, --shard and --worker need a breadth-first search; use `--strategy bfs`",
-        )
-        .into());
-    }
-    main.request(protocol)?;
-    main.options_with_storage(None)?;
-    interrupt::listen()?;
-
-    // A protocol of another crate may recommend no searches.
-    if is_one_search && !args.all_searches || runner(protocol).grid().is_empty() {
-        return run_main(args, main, protocol, resolved);
-    }
-    let rounds = Rounds::new(args, protocol, resolved)?;
-    let reporter = Reporter::begin(args, resolved, &[]);
-    rounds.run()?.report(reporter, protocol)
-}
-
-/// Makes the search that the user has described, or the default one with the user's bounds.
-fn run_main(
-    args: &Args,
-    main: Args,
-    protocol: &'static Protocol,
-    resolved: &Resolved,
-) -> anyhow::Result<Exit> {
-    let reporter = Reporter::begin(args, resolved, &[]);
-    let mut watcher = args.watcher(args.time);
-    // One more fault must not hide what the small searches find without it.
-    if args.varies_default_search(resolved) && !args.long.is_wanted() {
-        let failed;
-        (failed, watcher) = Rounds::new(args, protocol, resolved)?.run_small()?;
-        if let Some(failed) = failed {
-            watcher.finish();
-            return failed.report(reporter, protocol);
-        }
-        watcher.begin_search(String::new());
-    }
-
-    let searches = if args.may_coarsen(resolved) {
-        main.coarser_and_coarser()
+    options.is_budget_shared = resolved.is_typed("budget");
+    options.chosen = if options.search.is_some() && !options.is_program() {
+        // The bounds in a profile are meant for other searches.
+        settings(|flag| resolved.is_typed(flag) || flag == "search")
     } else {
-        vec![main]
+        resolved.chosen()
     };
-    one_search(reporter, &searches, protocol, watcher)
-}
 
-/// Returns the time limit of each search.
-fn time_of_each_search(args: &Args, resolved: &Resolved) -> Duration {
-    match args.budget {
-        _ if !args.is_one_search() => RECOMMENDED_TIME,
-        Some(budget) => budget,
-        None if args.long.is_wanted() => Duration::MAX,
-        None if args.varies_default_search(resolved) => RECOMMENDED_TIME,
-        None => args.time,
-    }
-}
-
-/// Makes the first of these searches that stays within its limit of states. If it is complete and the user has asked for
-/// them, also makes those around deep states.
-fn one_search(
-    reporter: Reporter<'_>,
-    searches: &[Args],
-    protocol: &'static Protocol,
-    mut watcher: Watcher,
-) -> anyhow::Result<Exit> {
-    let mut args = &searches[0];
-    let count = args.deep_states.filter(|count| *count > 0);
-    let sizes = [usize::from(args.bounds.nodes)];
-    let deep = count
-        .map(|_| deep::prepare(args, protocol, &sizes, args.finally.is_some()))
-        .transpose()?;
-
-    let mut search = |args: &Args| {
-        let options = args.options_with_storage(reporter.publisher.path())?;
-        watcher.has_peers = options.has_workers();
-        FinishedSearch::run(args, protocol, options, &mut watcher)
-    };
-    let (mut searched, mut too_large) = (search(args)?, Vec::new());
-    for coarser in &searches[1..] {
-        if searched.explored.cut == Some(Cut::States) {
-            args = coarser;
-            too_large.push(std::mem::replace(&mut searched, search(args)?));
+    if let Some(argument) = &mut options.near {
+        match Recording::find(Some(argument), &options.report.out)? {
+            Recording::Trace(path) => *argument = path,
+            _ => return Err(near::unsupported(argument).into()),
         }
     }
-
-    let mut broken = broken::search(args, &searched, &mut watcher)?;
-    // Recommended searches have bounds within which leases are safe without a clock.
-    if args.search.is_none() || !reporter.args.has_no_bounds() {
-        searched.check_assumptions()?;
-        broken
-            .iter_mut()
-            .try_for_each(FinishedSearch::check_assumptions)?;
-    }
-    if let Some(mut failed) = broken.take_if(|it| it.violated().is_some()) {
-        // A campaign repeats a shard that leaves no summary.
-        failed.explored.shard = searched.explored.shard;
-        searched = failed;
-    }
-
-    let mut outcome = Outcome {
-        broken,
-        too_large,
-        ..Outcome::default()
-    };
-    if let Some((mut deep, count)) = deep.zip(count)
-        && searched.decision(args).status.answer() == Answer::Valid
-    {
-        outcome.end = deep::round(&mut deep, count, &mut watcher)?;
-        outcome.deep = Some(deep.coverage);
-    }
-    watcher.finish();
-    outcome.main = Some(searched);
-    outcome.report(reporter, protocol)
-}
-
-/// Rejects operations that the protocol does not have, with examples of those that it has.
-fn check_operations(args: &Args, protocol: &'static Protocol) -> Result<(), Failure> {
-    let steps = runner(protocol).stepped().map_err(Failure::usage)?;
-    let mut given = args.operations().chain(args.finally.clone());
-    let Some(unknown) = given.find(|operation| steps.request(operation).is_none()) else {
-        return Ok(());
-    };
-
-    let presets = runner(protocol)
-        .quick()
-        .iter()
-        .chain(runner(protocol).grid());
-    let presets = presets.filter_map(|preset| args.with_preset(protocol.name, preset).ok());
-    let mut examples: Vec<_> = wider::requests(&presets.collect::<Vec<_>>())
-        .into_values()
-        .collect();
-    examples.retain(|example| steps.request(example).is_some());
-    let name = shown_name(protocol.name);
-    Err(Failure::usage(if examples.is_empty() {
-        format!("{name} has no operation `{unknown}`")
-    } else {
-        format!(
-            "{name} has no operation `{unknown}`; it accepts operations such as `{}`",
-            examples.join("`, `")
-        )
-    }))
+    tribunal_explore::run(options, resolved, front::listen)
 }

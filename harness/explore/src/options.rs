@@ -1,5 +1,6 @@
-//! The flags of `tribunal explore`, and the search that they describe.
+//! The options of `tribunal explore`, and the search that they describe.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use tribunal_engine::util::parse::{seconds, seed};
 use tribunal_exploration::{
     Asked, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
 };
-use tribunal_maelstrom::Topology;
+use tribunal_maelstrom::{SUBJECT, Topology};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
@@ -26,71 +27,18 @@ use tribunal_simulator::options::field;
 use super::bounds::{self, Grain};
 use super::long::LongSearch;
 use super::watch::Watcher;
-use crate::cli::plan::help::{Help, WithHelp};
 
-const HELP: Help = Help {
-    examples: &[
-        (
-            "tribunal explore maelstrom -w lin-kv -- ./raft.py",
-            "your program, with growing bounds for a few minutes",
-        ),
-        (
-            "tribunal explore paxos",
-            "the quick searches, and those around deep states",
-        ),
-        (
-            "tribunal explore zab --budget 10m",
-            "wider and wider bounds, for ten minutes",
-        ),
-        (
-            "tribunal explore paxos --search 3-ballots --checkpoint night --resume",
-            "a long search that survives interruptions",
-        ),
-        (
-            "tribunal explore raft --search 4-terms --worker 0 --peers a:7400,b:7400",
-            "one search on the machines a and b",
-        ),
-        (
-            "tribunal explore raft --terms 1 --crashes 1 --timeouts 1 --client 'write x 1'",
-            "your own bounds",
-        ),
-        (
-            "tribunal explore raft --bugs RF5 --crashes 1 --terms 1 --timeouts 2",
-            "find a planted bug",
-        ),
-        (
-            "tribunal explore raft --terms 2 --timeouts 2 --sometimes 'leader stepped down'",
-            "the shortest trace to a condition",
-        ),
-        (
-            "tribunal explore --near target/tribunal/latest",
-            "the shortest trace to a known failure",
-        ),
-    ],
-    common: &[
-        "workload", "bugs", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
-        "quiet", "verbose",
-    ],
-    notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
-            and searches around rare states that guided simulation reaches. That takes about a minute. Bounds without \
-            --client, --timeouts, --terms, --begin or --finally change only the default search, which keeps its clients.\n\n\
-            For a Maelstrom program, it raises --actors, --timeouts and the operations of --client, unless they are given, and \
-            reports the largest bounds that it completed.\n\n\
-            The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
-            unknown.",
-};
-
-/// Model-check a small cluster: visit every state within bounds
+// What to search. A doc comment would replace the command's description.
 #[derive(Clone, Debug, clap::Args)]
-#[command(with_help = HELP, next_help_heading = "What to search")]
-pub(crate) struct Args {
+#[command(next_help_heading = "What to search")]
+pub struct Options {
     /// The protocol (see `tribunal list protocols`), or `maelstrom` for a program
     #[arg(value_name = "PROTOCOL", default_value = "raft")]
     pub(super) protocol: String,
 
     /// Run this recommended search (see `tribunal list searches`). Bounds that you set replace its own
     #[arg(long, value_name = "NAME")]
-    pub(super) search: Option<String>,
+    pub search: Option<String>,
 
     /// Run all large recommended searches of the protocol, or of every protocol with `all`
     #[arg(long, conflicts_with_all = ["search", "serve"])]
@@ -99,7 +47,7 @@ pub(crate) struct Args {
     /// Search near a failure for its shortest trace, with the same nodes, operations and faults. Takes a trace or a run
     /// folder
     #[arg(long, value_name = "TRACE", conflicts_with_all = conflicts_of_near())]
-    pub(super) near: Option<PathBuf>,
+    pub near: Option<PathBuf>,
 
     /// Planted bugs to turn on, comma-separated (see `tribunal list bugs`)
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
@@ -126,7 +74,7 @@ pub(crate) struct Args {
     /// With `faults`, even if a fault or a named timer never occurred. With `leaders`, even if a program never elected a
     /// second leader, and with `nodes`, even if one of its nodes never answered
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
-    pub(crate) accept_untested: Vec<Topic>,
+    pub accept_untested: Vec<Topic>,
 
     /// Also check liveness: from every state, with no further faults, the cluster must complete this operation within 20
     /// of its longest timeouts
@@ -207,12 +155,53 @@ pub(crate) struct Args {
     pub(super) long: LongSearch,
 
     #[command(flatten)]
-    pub(crate) report: ReportOptions,
+    pub report: ReportOptions,
 
     /// Also write the trace of a counterexample to this file, with an HTML page beside it if the name ends in .jsonl
     /// [default: explore.jsonl in the run folder]
     #[arg(short, long, value_name = "FILE")]
     pub(super) output: Option<PathBuf>,
+
+    /// The settings that the user has chosen, even if they have their default values. The others are open.
+    #[arg(skip)]
+    pub chosen: BTreeSet<Setting>,
+
+    /// True if `--budget` is the time of `--all-searches` as a whole, and not of each.
+    #[arg(skip)]
+    pub is_budget_shared: bool,
+}
+
+/// The options that a recommended search or a growing one fills in if they are open. Each has the name of its flag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub enum Setting {
+    Nodes,
+    Client,
+    Asks,
+    Actors,
+    Terms,
+    Timeouts,
+    Crashes,
+    Restarts,
+    CrashWithinSteps,
+    Duplicates,
+    Drops,
+    Partitions,
+    Resends,
+    Delivery,
+    Grain,
+    Contacts,
+    Breaks,
+    Late,
+    SilentStart,
+    Begin,
+    Sync,
+    UnorderedDisks,
+    Finally,
+    Search,
+    Set,
+    Strategy,
+    MaxStates,
+    MaxDepth,
 }
 
 // The flags of `explore maelstrom`.
@@ -395,19 +384,29 @@ pub(super) fn operations_of(client: &str) -> Vec<String> {
         .collect()
 }
 
-impl Args {
+impl Options {
     /// Parses these words as flags for a search of a protocol.
-    pub(crate) fn of_words(protocol: &str, words: &str) -> Result<Self, Failure> {
+    pub fn of_words(protocol: &str, words: &str) -> Result<Self, Failure> {
         let words = shell_words::split(words).map_err(Failure::usage)?;
         Self::parse(&[vec![protocol.to_owned()], words].concat())
     }
 
     /// Parses the words after `tribunal explore`.
-    pub(crate) fn parse(words: &[String]) -> Result<Self, Failure> {
+    pub fn parse(words: &[String]) -> Result<Self, Failure> {
         let command = Self::augment_args(clap::Command::new("explore").no_binary_name(true));
         let matches = command.try_get_matches_from(words);
         let parsed = matches.and_then(|matches| Self::from_arg_matches(&matches));
         parsed.map_err(Failure::usage)
+    }
+
+    /// Returns whether the user has left a setting open.
+    pub(super) fn is_open(&self, setting: Setting) -> bool {
+        !self.chosen.contains(&setting)
+    }
+
+    /// Returns whether the subject is a Maelstrom program.
+    pub fn is_program(&self) -> bool {
+        self.protocol == SUBJECT
     }
 
     /// Returns whether the user has not said what to search.
@@ -440,7 +439,7 @@ impl Args {
         self.budget().operations.into_iter().flatten()
     }
 
-    pub(crate) fn request(&self, protocol: &'static Protocol) -> Result<ExploreRequest, Failure> {
+    pub fn request(&self, protocol: &'static Protocol) -> Result<ExploreRequest, Failure> {
         self.request_with(planted_bugs(protocol, &self.bugs)?)
     }
 
@@ -502,7 +501,7 @@ impl Args {
     }
 
     /// Returns the options that decide what is searched.
-    pub(crate) fn options(&self) -> Result<SearchOptions, Failure> {
+    pub fn options(&self) -> Result<SearchOptions, Failure> {
         if self.bounds.unordered_disks && self.bounds.sync != SyncMode::Explicit {
             return Err(Failure::usage(
                 "--unordered-disks needs `--sync explicit`, because otherwise no write is unsynced",

@@ -13,13 +13,13 @@ use tribunal_report::exit::{Failure, interrupted};
 use tribunal_simulator::claim::{Witness, reached};
 use tribunal_simulator::explore;
 
-use super::super::flags::Args;
-use super::super::report::why_incomplete;
 use super::target::{Attempt, Program, Results, Sample};
+use crate::options::Options;
+use crate::report::why_incomplete;
 
 /// Returns the doubts about searches without a violation. This may execute the program.
 pub(super) fn doubts(
-    args: &Args,
+    args: &Options,
     workload: &str,
     Program {
         explorer, sample, ..
@@ -74,7 +74,7 @@ pub(super) fn doubts(
 }
 
 /// Lists what the command as a whole has not done.
-fn of_command(args: &Args, results: &Results, sample: &Sample) -> Vec<Doubt> {
+fn of_command(args: &Options, results: &Results, sample: &Sample) -> Vec<Doubt> {
     let mut doubts = Vec::new();
     if results.searches.is_empty() {
         doubts.push(Doubt::Incomplete(

@@ -22,7 +22,7 @@ use tribunal_simulator::explore::{ExploreRequest, config_of, doubts, explore_pro
 use tribunal_simulator::names::{protocol_named, shown_name};
 use tribunal_simulator::runner::runner;
 
-use super::flags::Args;
+use super::options::Options;
 use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
@@ -48,7 +48,7 @@ pub(super) struct FinishedSearch {
 impl FinishedSearch {
     /// Runs a search until it ends, or the watcher stops it.
     pub(super) fn run(
-        args: &Args,
+        args: &Options,
         protocol: &'static Protocol,
         options: SearchOptions,
         watcher: &mut Watcher,
@@ -137,7 +137,7 @@ impl FinishedSearch {
     }
 
     /// Decides the verdict of this search by itself.
-    pub(super) fn decision(&self, args: &Args) -> Decision {
+    pub(super) fn decision(&self, args: &Options) -> Decision {
         match self.violated() {
             Some(_) => Findings::of_violation().decide(&[]),
             None => Findings::of_checks(self.checks())
@@ -220,9 +220,9 @@ impl FinishedSearch {
     }
 }
 
-impl Args {
+impl Options {
     /// Returns the doubts for faults and timers that the user asked for, and that never occurred.
-    pub(crate) fn unused_bounds(&self, claim: &Claim) -> Vec<Doubt> {
+    pub fn unused_bounds(&self, claim: &Claim) -> Vec<Doubt> {
         if self.all_searches || self.has_no_bounds() {
             return Vec::new();
         }
@@ -230,7 +230,7 @@ impl Args {
     }
 
     /// Returns the doubt if `--properties` names some that are not among these.
-    pub(crate) fn unexercised(&self, tested: &[impl AsRef<str>]) -> Option<Doubt> {
+    pub fn unexercised(&self, tested: &[impl AsRef<str>]) -> Option<Doubt> {
         let is_missing = |info: &&&PropertyInfo| {
             let mut names = self.properties.iter().map(|name| name.trim());
             names.any(|name| info.id.eq_ignore_ascii_case(name) || info.name == name)

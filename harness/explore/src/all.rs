@@ -12,6 +12,7 @@ use tribunal_report::Report;
 use tribunal_report::exit::{Exit, interrupted};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
+use tribunal_session::Invocation;
 use tribunal_session::interrupt::{self, unless_interrupted};
 use tribunal_session::options::MessageFormat;
 use tribunal_session::publish::test_case;
@@ -20,19 +21,18 @@ use tribunal_simulator::names::{protocol_named, shown_name};
 use tribunal_simulator::runner::runner;
 
 use super::facts;
-use super::flags::Args;
+use super::options::Options;
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
-use crate::cli::Resolved;
-use crate::cli::files::traces::property_label;
+use crate::traces::property_label;
 
 const HEADING: &str = "verdict  search                               distinct      generated  depth    CPU s     MiB  settings";
 
-pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+pub(super) fn run(args: &Options, invocation: &Invocation) -> anyhow::Result<Exit> {
     let presets = presets(&args.protocol)?;
     let clock = Deadline::in_time(args.budget.unwrap_or(args.time));
     interrupt::listen()?;
-    let mut reporter = Reporter::begin(args, resolved, &[]);
+    let mut reporter = Reporter::begin(args, invocation, &[]);
 
     let mut searches = Vec::new();
     let mut cases = Vec::new();
@@ -40,7 +40,7 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     for (number, (protocol, preset)) in (1..).zip(&presets).take_while(|_| !interrupted()) {
         let label = format!("search {number}/{}: ", presets.len());
         let mut search = args.with_preset(protocol.name, preset)?;
-        let Some(time) = time_for_next(args, resolved, clock.elapsed()) else {
+        let Some(time) = time_for_next(args, clock.elapsed()) else {
             break;
         };
         search.time = time;
@@ -110,8 +110,8 @@ fn presets(name: &str) -> anyhow::Result<Vec<(&'static Protocol, &'static Search
 }
 
 /// Returns the time limit of the next search, or `None` if the budget of the whole command is spent.
-fn time_for_next(args: &Args, resolved: &Resolved, spent: Duration) -> Option<Duration> {
-    let Some(budget) = args.budget.filter(|_| resolved.is_typed("budget")) else {
+fn time_for_next(args: &Options, spent: Duration) -> Option<Duration> {
+    let Some(budget) = args.budget.filter(|_| args.is_budget_shared) else {
         return Some(args.time);
     };
 
@@ -130,7 +130,7 @@ fn distinct_failures(searches: &[FinishedSearch]) -> Vec<&FinishedSearch> {
 }
 
 /// Collects the doubts of all searches. `all` is the number that should have run.
-fn doubts(args: &Args, searches: &[FinishedSearch], all: usize) -> Vec<Doubt> {
+fn doubts(args: &Options, searches: &[FinishedSearch], all: usize) -> Vec<Doubt> {
     let is_complete =
         |searched: &&FinishedSearch| searched.decision(args).status.answer() == Answer::Valid;
     let complete = searches.iter().filter(is_complete).count();
@@ -153,7 +153,7 @@ fn doubts(args: &Args, searches: &[FinishedSearch], all: usize) -> Vec<Doubt> {
 }
 
 /// Returns the report for the JUnit test case of one search.
-fn summary(args: &Args, name: &str, searched: &FinishedSearch) -> Report<'static> {
+fn summary(args: &Options, name: &str, searched: &FinishedSearch) -> Report<'static> {
     let mut report = Report::of_exploration(name, &searched.decision(args));
     if let Some(id) = searched.violated() {
         report.headline = format!("{} is violated", property_label(searched.protocol.name, id));

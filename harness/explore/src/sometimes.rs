@@ -13,12 +13,12 @@ use tribunal_simulator::claim::Witness;
 use tribunal_simulator::names::shown_name;
 use tribunal_simulator::runner::runner;
 
-use super::flags::Args;
+use super::options::Options;
 use super::report::Reporter;
 use super::searched::FinishedSearch;
 
 /// Returns the probes that `--sometimes` names, each by its text or a unique part of it.
-pub(super) fn probes(args: &Args, protocol: &Protocol) -> Result<Vec<&'static str>, Failure> {
+pub(super) fn probes(args: &Options, protocol: &Protocol) -> Result<Vec<&'static str>, Failure> {
     let find = |text: &String| {
         let mut matches = protocol.probes.to_vec();
         matches.retain(|probe| probe.to_lowercase().contains(&text.to_lowercase()));
@@ -51,7 +51,7 @@ pub(super) struct Witnesses {
 impl Witnesses {
     /// Looks for each condition within the bounds of the first of these searches that has reached it.
     pub(super) fn find(
-        args: &Args,
+        args: &Options,
         protocol: &Protocol,
         searches: &[&FinishedSearch],
     ) -> anyhow::Result<Self> {

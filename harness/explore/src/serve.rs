@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::thread;
 
-use tiny_http::Server;
 use tribunal_engine::util::quantity::grouped;
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::exit::{Exit, Failure};
@@ -13,16 +12,19 @@ use tribunal_simulator::explore::{self, explore_protocol_with};
 use tribunal_simulator::names::shown_name;
 use tribunal_simulator::runner::runner;
 
-use super::flags::Args;
-use super::front;
+use super::options::Options;
 use super::watch::Watcher;
-use crate::cli::files::traces::property_label;
+use crate::traces::property_label;
+
+/// Begins to pass requests on to the explorer of a subject. Returns the address for browsers, and that for the explorer.
+pub type Listen = fn(SocketAddr, &str) -> Result<(SocketAddr, SocketAddr), Failure>;
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(
-    args: &Args,
+    args: &Options,
     protocol: &'static Protocol,
     address: SocketAddr,
+    listen: Listen,
 ) -> anyhow::Result<Exit> {
     if args.bounds.unordered_disks {
         return Err(Failure::usage(
@@ -64,24 +66,4 @@ pub(super) fn run(
     explore::serve_with(steps, &request, &options, explorer, diagram::picture)
         .map_err(Failure::usage)?;
     Ok(Exit::Valid)
-}
-
-/// Passes requests on to the explorer of a subject. Returns the address for browsers, and that for the explorer.
-pub(super) fn listen(
-    address: SocketAddr,
-    subject: &str,
-) -> Result<(SocketAddr, SocketAddr), Failure> {
-    let server = Server::http(address).map_err(|error| {
-        Failure::unavailable(format!(
-            "cannot listen on {address}: {error}; choose another address with `--serve ADDRESS`"
-        ))
-    })?;
-    let address = server.server_addr().to_ip().unwrap_or(address);
-    let explorer = front::hidden_address().map_err(Failure::unavailable)?;
-
-    thread::spawn(move || front::run(&server, !address.ip().is_loopback(), explorer));
-    note(&format!(
-        "exploring {subject} at http://{address}/ (Ctrl-C to stop)"
-    ));
-    Ok((address, explorer))
 }

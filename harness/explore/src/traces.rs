@@ -30,17 +30,17 @@ use tribunal_simulator::scenario;
 use tribunal_simulator::steps::story_of;
 
 /// A trace whose steps were taken again.
-pub(crate) struct Replay<'a> {
-    pub(crate) trace: &'a Trace,
-    pub(crate) run: Replayed,
-    pub(crate) story: Story,
+pub struct Replay<'a> {
+    pub trace: &'a Trace,
+    pub run: Replayed,
+    pub story: Story,
     /// For an audited program: the first thing that it did differently.
-    pub(crate) difference: Option<String>,
+    pub difference: Option<String>,
 }
 
 impl<'a> Replay<'a> {
     /// Replays a trace of a built-in protocol, or of a Maelstrom program.
-    pub(crate) fn of(trace: &'a Trace) -> Result<Self, Failure> {
+    pub fn of(trace: &'a Trace) -> Result<Self, Failure> {
         if is_audit(trace) {
             let replayed = in_scratch_folder(|folder| maelstrom::replay(trace, folder))?;
             let difference = replayed
@@ -65,7 +65,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Explains the failure of the steps or, if they do not fail by themselves, the recorded one.
-    pub(crate) fn explain(&self) -> Explanation<'_> {
+    pub fn explain(&self) -> Explanation<'_> {
         let Self {
             trace, run, story, ..
         } = self;
@@ -96,7 +96,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Writes a page with all steps.
-    pub(crate) fn draw(&self, page: &Path) -> Result<(), Failure> {
+    pub fn draw(&self, page: &Path) -> Result<(), Failure> {
         let Self {
             trace, run, story, ..
         } = self;
@@ -108,7 +108,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Returns an error unless the steps fail in a way that can be shrunk. `path` is the file of the trace.
-    pub(crate) fn require_failure(&self, path: &Path) -> Result<(), Failure> {
+    pub fn require_failure(&self, path: &Path) -> Result<(), Failure> {
         // A program is examined again after its steps.
         let needs_time = |violated: &str| {
             takes_time(violated) && !(is_audit(self.trace) && violated == LIVENESS)
@@ -128,18 +128,18 @@ impl<'a> Replay<'a> {
 }
 
 /// Names a property, with its code if it has one: `log-matching (RI4)`.
-pub(crate) fn property_label(protocol: &str, id: &str) -> String {
+pub fn property_label(protocol: &str, id: &str) -> String {
     let mut properties = properties_for(protocol).unwrap_or_default().iter();
     let info = properties.find(|info| info.id == id);
     labelled(info.map_or(id, |info| info.name), id)
 }
 
-pub(crate) fn is_audit(trace: &Trace) -> bool {
+pub fn is_audit(trace: &Trace) -> bool {
     trace.header.protocol == maelstrom::SUBJECT
 }
 
 /// Runs the programs of an audit's trace, with their files in a temporary folder.
-pub(crate) fn in_scratch_folder<T>(
+pub fn in_scratch_folder<T>(
     run: impl FnOnce(PathBuf) -> Result<T, maelstrom::ScriptError>,
 ) -> Result<T, Failure> {
     let scratch = scratch_folder()?;
@@ -157,7 +157,7 @@ fn is_scenario(path: &Path) -> bool {
 }
 
 /// Returns what a scenario shows, or `None` if the argument names no scenario.
-pub(crate) fn scenario_lesson(path: &Path) -> Option<String> {
+pub fn scenario_lesson(path: &Path) -> Option<String> {
     if !is_scenario(path) {
         return None;
     }
@@ -167,7 +167,7 @@ pub(crate) fn scenario_lesson(path: &Path) -> Option<String> {
 }
 
 /// Reads a trace from a file, or plays a scenario.
-pub(crate) fn read_trace(path: &Path) -> Result<Trace, Failure> {
+pub fn read_trace(path: &Path) -> Result<Trace, Failure> {
     let name = path.to_string_lossy();
     if is_scenario(path) {
         return scenario_trace(&name);
@@ -212,7 +212,7 @@ fn scenario_trace(name: &str) -> Result<Trace, Failure> {
 }
 
 /// Returns the protocol whose nodes take the steps of a trace.
-pub(crate) fn protocol_of(trace: &Trace) -> Result<&'static dyn Implementation, Failure> {
+pub fn protocol_of(trace: &Trace) -> Result<&'static dyn Implementation, Failure> {
     let name = &trace.header.protocol;
     let missing = || {
         format!(

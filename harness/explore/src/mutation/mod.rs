@@ -4,6 +4,8 @@
 //! ([`Hunt`](tribunal_protocols::bugs::Hunt)). It counts only violations that the registry lists for the bug. The
 //! results of all hunts together are the mutation score.
 
+pub mod score;
+
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -26,7 +28,7 @@ use tribunal_simulator::runner::{PlanError, runner};
 use tribunal_simulator::spread::cases::hunt_by_statistics;
 use tribunal_simulator::{scenario, shrink};
 
-use super::explore::Args;
+use crate::Options;
 
 /// The methods that can be tried, in the order in which they are listed.
 pub const WAYS: &[FoundBy] = &[
@@ -283,7 +285,7 @@ fn request(
     bug: &Bug,
     flags: &str,
 ) -> anyhow::Result<(ExploreRequest, SearchOptions)> {
-    let args = Args::of_words(protocol.name, &format!("--bugs {} {flags}", bug.id));
+    let args = Options::of_words(protocol.name, &format!("--bugs {} {flags}", bug.id));
     let request = args.and_then(|args| Ok((args.request(protocol)?, args.options()?)));
     request.map_err(exploration_error)
 }

@@ -12,11 +12,18 @@ use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
 use super::bounds::Grain;
-use super::flags::{Args, Bounds, SearchOrder};
-use crate::cli::Resolved;
+use super::options::{Bounds, Options, SearchOrder};
+use crate::options::Setting;
 
-/// With any of these flags, nothing is taken from the default search.
-const OWN_SEARCH_FLAGS: [&str; 6] = ["client", "timeouts", "terms", "begin", "finally", "search"];
+/// With any of these settings, nothing is taken from the default search.
+const OWN_SEARCH: [Setting; 6] = [
+    Setting::Client,
+    Setting::Timeouts,
+    Setting::Terms,
+    Setting::Begin,
+    Setting::Finally,
+    Setting::Search,
+];
 
 /// The timeouts in a cluster of one node.
 const LONE_TIMEOUTS: u8 = 4;
@@ -26,12 +33,12 @@ const PACKET_STATES: usize = 3_000_000;
 const EXCHANGE_STATES: usize = 300_000;
 
 /// Returns whether a search can have the user's number of nodes. Its first steps and its operations may name nodes.
-fn fits_nodes(preset: &SearchPreset, resolved: &Resolved) -> bool {
+fn fits_nodes(preset: &SearchPreset, user: &Options) -> bool {
     let names_a_node = |word: &str| {
         word.strip_prefix('n')
             .is_some_and(|it| it.parse::<u8>().is_ok())
     };
-    resolved.is_default("nodes") || !preset.flags.split([' ', '\'', ';']).any(names_a_node)
+    user.is_open(Setting::Nodes) || !preset.flags.split([' ', '\'', ';']).any(names_a_node)
 }
 
 impl Bounds {
@@ -50,18 +57,23 @@ impl Bounds {
     }
 }
 
-impl Args {
+impl Options {
     /// Returns whether the user has changed some bounds of the default search.
-    pub(super) fn varies_default_search(&self, resolved: &Resolved) -> bool {
-        !self.has_no_bounds() && OWN_SEARCH_FLAGS.iter().all(|it| resolved.is_default(it))
+    pub(super) fn varies_default_search(&self) -> bool {
+        !self.has_no_bounds() && OWN_SEARCH.iter().all(|it| self.is_open(*it))
     }
 
     /// Returns whether that search may get a coarser grain if it is too large.
-    pub(super) fn may_coarsen(&self, resolved: &Resolved) -> bool {
-        let flags = ["grain", "max-states", "max-depth", "strategy"];
-        self.varies_default_search(resolved)
+    pub(super) fn may_coarsen(&self) -> bool {
+        let settings = [
+            Setting::Grain,
+            Setting::MaxStates,
+            Setting::MaxDepth,
+            Setting::Strategy,
+        ];
+        self.varies_default_search()
             && !self.long.is_wanted()
-            && flags.iter().all(|flag| resolved.is_default(flag))
+            && settings.iter().all(|it| self.is_open(*it))
     }
 
     /// Returns the search that `--search` names.
@@ -85,23 +97,16 @@ impl Args {
     }
 
     /// Returns the search that the user has described or named, or else the default one.
-    pub(super) fn main_search(
-        &self,
-        protocol: &Protocol,
-        resolved: &Resolved,
-    ) -> Result<Self, Failure> {
+    pub(super) fn main_search(&self, protocol: &Protocol) -> Result<Self, Failure> {
         if let Some(preset) = self.named_preset(protocol)? {
-            // The bounds in a profile are meant for other searches.
-            return self.on_top_of(protocol, preset, |flag| resolved.is_typed(flag));
+            return self.on_top_of(protocol, preset);
         }
 
         let large = runner(protocol).grid();
-        let fits = |it: &&SearchPreset| fits_nodes(it, resolved);
+        let fits = |it: &&SearchPreset| fits_nodes(it, self);
         match (large.first(), large.iter().find(fits)) {
             (Some(default), _) if self.has_no_bounds() => self.with_preset(protocol.name, default),
-            (_, Some(default)) if self.varies_default_search(resolved) => {
-                self.on_top_of(protocol, default, |flag| !resolved.is_default(flag))
-            }
+            (_, Some(default)) if self.varies_default_search() => self.on_top_of(protocol, default),
             _ => Ok(self.clone()),
         }
     }
@@ -111,19 +116,18 @@ impl Args {
         &self,
         protocol: &'static Protocol,
         preset: &SearchPreset,
-        resolved: &Resolved,
     ) -> Result<Option<Self>, Failure> {
         if self.has_no_bounds() {
             return self.with_preset(protocol.name, preset).map(Some);
         }
 
-        let search = self.on_top_of(protocol, preset, |flag| !resolved.is_default(flag))?;
+        let search = self.on_top_of(protocol, preset)?;
         let steps = runner(protocol).stepped().map_err(Failure::usage)?;
         // No clock ends a lease in a search, so leases are safe only within the recommended bounds.
         let is_sound = search.request(protocol).is_ok_and(|request| {
             config_of(steps, &request).is_ok_and(|config| !config.trusts_clocks())
         });
-        let fits = is_sound && search.options().is_ok() && fits_nodes(preset, resolved);
+        let fits = is_sound && search.options().is_ok() && fits_nodes(preset, self);
         Ok(fits.then_some(search))
     }
 
@@ -158,49 +162,46 @@ impl Args {
     }
 
     /// Returns a recommended search with the bounds and settings that the user has given.
-    fn on_top_of(
-        &self,
-        protocol: &Protocol,
-        preset: &SearchPreset,
-        is_given: impl Fn(&str) -> bool,
-    ) -> Result<Self, Failure> {
+    fn on_top_of(&self, protocol: &Protocol, preset: &SearchPreset) -> Result<Self, Failure> {
         let mut search = self.with_preset(protocol.name, preset)?;
+        let is_given = |setting| !self.is_open(setting);
+
         macro_rules! bounds {
-            ($($field:ident $flag:literal),*) => {
+            ($($field:ident $setting:ident),*) => {
                 Bounds {
-                    $($field: if is_given($flag) { self } else { &search }.bounds.$field.clone()),*
+                    $($field: if is_given(Setting::$setting) { self } else { &search }.bounds.$field.clone()),*
                 }
             };
         }
         search.bounds = bounds!(
-            nodes "nodes",
-            operations "client",
-            asks "asks",
-            actors "actors",
-            terms "terms",
-            timeouts "timeouts",
-            crashes "crashes",
-            restarts "restarts",
-            crash_within_steps "crash-within-steps",
-            duplicates "duplicates",
-            drops "drops",
-            cuts "partitions",
-            resends "resends",
-            delivery "delivery",
-            grain "grain",
-            contacts "contacts",
-            breaks "breaks",
-            late "late",
-            silent_start "silent-start",
-            begin "begin",
-            sync "sync",
-            unordered_disks "unordered-disks"
+            nodes Nodes,
+            operations Client,
+            asks Asks,
+            actors Actors,
+            terms Terms,
+            timeouts Timeouts,
+            crashes Crashes,
+            restarts Restarts,
+            crash_within_steps CrashWithinSteps,
+            duplicates Duplicates,
+            drops Drops,
+            cuts Partitions,
+            resends Resends,
+            delivery Delivery,
+            grain Grain,
+            contacts Contacts,
+            breaks Breaks,
+            late Late,
+            silent_start SilentStart,
+            begin Begin,
+            sync Sync,
+            unordered_disks UnorderedDisks
         );
 
-        if is_given("nodes") && !is_given("client") && !is_given("timeouts") {
+        if is_given(Setting::Nodes) && !is_given(Setting::Client) && !is_given(Setting::Timeouts) {
             search.bounds.fit_to_nodes(&self.bounds);
         }
-        if is_given("set") {
+        if is_given(Setting::Set) {
             search
                 .set
                 .retain(|(name, _)| self.set.iter().all(|it| it.0 != *name));

@@ -17,8 +17,8 @@ use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd};
 use tribunal_simulator::names::shown_name;
 
 use super::facts::{self, checkpoint_folder, not_reached};
-use super::flags::Args;
 use super::long::SHARD_FILE;
+use super::options::Options;
 use super::recommended::{SIZES, Totals};
 use super::report::{Reporter, Violation};
 use super::searched::FinishedSearch;
@@ -128,7 +128,7 @@ impl Outcome {
             .sum()
     }
 
-    fn doubts(&self, args: &Args) -> Vec<Doubt> {
+    fn doubts(&self, args: &Options) -> Vec<Doubt> {
         let mut doubts = Vec::from_iter(self.main.iter().flat_map(FinishedSearch::doubts));
         let stopped = match &self.end {
             Some(DeepEnd::Stopped(why)) => Some(Doubt::Incomplete(why.clone())),
@@ -194,7 +194,7 @@ impl Outcome {
         overview
     }
 
-    fn describe(&self, args: &Args, protocol: &Protocol, report: &mut Report<'_>) {
+    fn describe(&self, args: &Options, protocol: &Protocol, report: &mut Report<'_>) {
         if let Some(main) = &self.main {
             facts::describe(main, self.tested_by_any(), report);
         }
@@ -228,7 +228,7 @@ impl Outcome {
     }
 
     /// Describes the searches from the initial state besides the main one.
-    fn describe_other_searches(&self, args: &Args, totals: &Totals, report: &mut Report<'_>) {
+    fn describe_other_searches(&self, args: &Options, totals: &Totals, report: &mut Report<'_>) {
         let searches = totals.states.len() - usize::from(self.main.is_some());
         let complete = totals.completed.len();
         let states = totals.distinct() - self.main.as_ref().map_or(0, FinishedSearch::states);
@@ -296,7 +296,7 @@ impl Outcome {
         format!("{} explore {protocol} --budget 10m", program())
     }
 
-    fn json(&self, args: &Args, protocol: &Protocol) -> Value {
+    fn json(&self, args: &Options, protocol: &Protocol) -> Value {
         let mut json = match &self.main {
             Some(main) => main.json(),
             None => json!({"protocol": protocol.name}),

@@ -8,12 +8,12 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_simulator::explore::deep::{DeepCoverage, DeepEnd, DeepSearch};
 use tribunal_simulator::runner::runner;
 
-use super::flags::Args;
+use super::options::Options;
 use super::report::{Reporter, Violation};
 use super::watch::Watcher;
 
 pub(super) fn prepare(
-    args: &Args,
+    args: &Options,
     protocol: &'static Protocol,
     sizes: &[usize],
     checks_liveness: bool,

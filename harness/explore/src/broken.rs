@@ -8,7 +8,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Budget, Cut};
 use tribunal_report::Fact;
 
-use super::flags::{Args, SearchOrder};
+use super::options::{Options, SearchOrder};
 use super::searched::FinishedSearch;
 use super::watch::Watcher;
 
@@ -19,7 +19,7 @@ const STATES_WITH_FINALLY: usize = 2_000;
 /// Allows one broken exchange, and then any number. Returns the search with a violation, or else the widest complete one,
 /// or else the first.
 pub(super) fn search(
-    args: &Args,
+    args: &Options,
     whole: &FinishedSearch,
     watcher: &mut Watcher,
 ) -> anyhow::Result<Option<FinishedSearch>> {

@@ -14,17 +14,17 @@
 
 use tribunal_histories::SortedMap;
 
-use super::flags::{Args, Bounds, SearchOrder};
+use super::options::{Bounds, Options, SearchOrder};
 
 /// The most nodes of a wider search.
 const NODES_MAX: u8 = 7;
 
 /// Returns an example of each kind of request that the small searches have: `write x 1`.
 pub(super) fn requests<'a>(
-    searches: impl IntoIterator<Item = &'a Args>,
+    searches: impl IntoIterator<Item = &'a Options>,
 ) -> SortedMap<String, String> {
     let mut requests = SortedMap::new();
-    for operation in searches.into_iter().flat_map(Args::operations) {
+    for operation in searches.into_iter().flat_map(Options::operations) {
         let kind = operation.split(' ').next().unwrap_or_default();
         requests.entry(kind.to_owned()).or_insert(operation);
     }
@@ -33,9 +33,9 @@ pub(super) fn requests<'a>(
 
 /// Returns the searches next to this one, each with a description of the change.
 pub(super) fn neighbours(
-    search: &Args,
+    search: &Options,
     requests: &SortedMap<String, String>,
-) -> Vec<(String, Args)> {
+) -> Vec<(String, Options)> {
     // Random walks have no bounds that matter, and a search that ends at a depth is too large already.
     if search.strategy == SearchOrder::Random || search.max_depth.is_some() {
         return Vec::new();
@@ -105,8 +105,8 @@ mod tests {
     #[test]
     fn each_bound_is_widened_by_itself() {
         let search =
-            Args::of_words("raft", "--terms 2 --actors 1 --client 'write x 1; read x'").unwrap();
-        let other = Args::of_words("raft", "--client 'remove-node n2; read y'").unwrap();
+            Options::of_words("raft", "--terms 2 --actors 1 --client 'write x 1; read x'").unwrap();
+        let other = Options::of_words("raft", "--client 'remove-node n2; read y'").unwrap();
         let requests = requests(&[search.clone(), other]);
         let found = neighbours(&search, &requests);
         let names: Vec<_> = found.iter().map(|(name, _)| &**name).collect();
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn walks_and_cut_searches_are_not_widened() {
         for flags in ["--strategy random --max-states 10", "--max-depth 4"] {
-            let search = Args::of_words("raft", flags).unwrap();
+            let search = Options::of_words("raft", flags).unwrap();
             assert!(neighbours(&search, &SortedMap::new()).is_empty());
         }
     }

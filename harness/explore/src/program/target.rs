@@ -15,10 +15,9 @@ use tribunal_simulator::claim::{Subject, Witness};
 use tribunal_simulator::explore::ExploreRequest;
 use tribunal_simulator::explore::plan::{self, OpenBounds, Opening, Stop, Target, Timers};
 
-use super::super::flags::Args;
-use super::super::sometimes::Witnesses;
-use super::super::watch::Watcher;
-use crate::cli::Resolved;
+use crate::options::{Options, Setting};
+use crate::sometimes::Witnesses;
+use crate::watch::Watcher;
 
 /// The default time for open bounds, and the same if they must grow to three leaders.
 const BUDGET: Duration = Duration::from_secs(60);
@@ -34,18 +33,18 @@ const SAMPLE_WEIGHT: u32 = 2;
 /// The random runs for each deep state. The search around one costs about as much as these.
 const RUNS_PER_DEEP_STATE: u64 = 8;
 
-/// Random runs would exceed the bounds that these flags set, so they need `--deep-states` then.
-const RESTRICTING_FLAGS: [&str; 10] = [
-    "client",
-    "timeouts",
-    "asks",
-    "actors",
-    "terms",
-    "begin",
-    "delivery",
-    "contacts",
-    "strategy",
-    "silent-start",
+/// Random runs would exceed the bounds that these settings give, so they need `--deep-states` then.
+const RESTRICTING: [Setting; 10] = [
+    Setting::Client,
+    Setting::Timeouts,
+    Setting::Asks,
+    Setting::Actors,
+    Setting::Terms,
+    Setting::Begin,
+    Setting::Delivery,
+    Setting::Contacts,
+    Setting::Strategy,
+    Setting::SilentStart,
 ];
 
 pub(super) type Attempt = plan::Attempt<Notes>;
@@ -74,8 +73,7 @@ pub(super) struct Program<'a> {
 
 impl<'a> Program<'a> {
     pub(super) fn new(
-        args: &Args,
-        resolved: &Resolved,
+        args: &Options,
         workload: &str,
         open: &'a OpenBounds,
         explorer: Explorer,
@@ -87,9 +85,7 @@ impl<'a> Program<'a> {
             args.time
         };
 
-        let is_plain = RESTRICTING_FLAGS
-            .iter()
-            .all(|flag| resolved.is_default(flag));
+        let is_plain = RESTRICTING.iter().all(|it| args.is_open(*it));
         let deep_states = match args.deep_states {
             _ if Operations::of(workload).templates.is_empty() => Some(0),
             None if is_plain => None,

@@ -1,38 +1,35 @@
 //! `--near`: finds the shortest trace that leads to a known failure.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Limits;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::{Fact, Report};
-use tribunal_session::interrupt;
+use tribunal_session::{Invocation, interrupt};
 use tribunal_simulator::nearest::{SearchReport, shorten, shortest_within};
 use tribunal_simulator::shrink::Shrunk;
 
-use super::flags::Args;
+use super::options::Options;
 use super::report::{Reporter, Violation, why_incomplete};
-use crate::cli::Resolved;
-use crate::cli::files::recording::Recording;
-use crate::cli::files::traces::{Replay, is_audit, protocol_of, read_trace};
+use crate::traces::{Replay, is_audit, protocol_of, read_trace};
 
-pub(super) fn run(args: &Args, resolved: &Resolved, argument: &Path) -> anyhow::Result<Exit> {
-    let unsupported = || {
-        let path = argument.display();
-        Failure::usage(format!(
-            "{path}: --near needs a trace of a built-in protocol; use `shrink` for an audit"
-        ))
-    };
-    let Recording::Trace(path) = Recording::find(Some(argument), &args.report.out)? else {
-        return Err(unsupported().into());
-    };
+/// Returns the error for an argument of `--near` that is not the trace of a built-in protocol.
+pub fn unsupported(argument: &Path) -> Failure {
+    let path = argument.display();
+    Failure::usage(format!(
+        "{path}: --near needs a trace of a built-in protocol; use `shrink` for an audit"
+    ))
+}
+
+pub(super) fn run(args: &Options, invocation: &Invocation, path: PathBuf) -> anyhow::Result<Exit> {
     let trace = Some(read_trace(&path)?)
         .filter(|trace| !is_audit(trace))
-        .ok_or_else(unsupported)?;
+        .ok_or_else(|| unsupported(&path))?;
     Replay::of(&trace)?.require_failure(&path)?;
     interrupt::listen()?;
-    let mut reporter = Reporter::begin(args, resolved, &[path]);
+    let mut reporter = Reporter::begin(args, invocation, &[path]);
 
     let mut watcher = args.watcher(args.time);
     let mut watch = |progress: &_| watcher.look(progress);
@@ -63,7 +60,7 @@ pub(super) fn run(args: &Args, resolved: &Resolved, argument: &Path) -> anyhow::
     Ok(reporter.finish(report, &json))
 }
 
-pub(crate) fn json(shrunk: &Shrunk) -> Json {
+pub fn json(shrunk: &Shrunk) -> Json {
     json!({
         "protocol": shrunk.trace.header.protocol,
         "violated": shrunk.trace.end.violated,
@@ -75,7 +72,7 @@ pub(crate) fn json(shrunk: &Shrunk) -> Json {
 }
 
 /// Adds to a report what the searches around a trace have shown.
-pub(crate) fn describe_searches(shrunk: &Shrunk, report: &mut Report<'_>) {
+pub fn describe_searches(shrunk: &Shrunk, report: &mut Report<'_>) {
     let cut = shrunk
         .searches
         .iter()

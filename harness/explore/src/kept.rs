@@ -12,10 +12,10 @@ use tribunal_engine::util::command::quoted;
 use tribunal_histories::{History, fingerprint};
 use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
+use tribunal_session::Invocation;
 use tribunal_session::files::keepable::{Keepable, portable};
 
-use super::flags::{Args, Bounds};
-use crate::cli::Resolved;
+use super::options::{Bounds, Options};
 
 /// The flags that do not change what a search finds.
 const DROPPED_FLAGS: [&str; 7] = [
@@ -35,14 +35,14 @@ const BUDGET: &str = "1h";
 pub(super) struct KeptSearch(Vec<String>);
 
 /// Returns whether an entry is that of an exploration.
-pub(crate) fn is_exploration(entry: &Regression) -> bool {
+pub fn is_exploration(entry: &Regression) -> bool {
     entry.command.starts_with("explore ")
 }
 
 impl KeptSearch {
     /// Returns the user's own search or, given the flags of some bounds, the search within those.
-    pub(super) fn new(args: &Args, resolved: &Resolved, bounds: Option<&str>) -> Self {
-        let mut command = resolved.command.clone();
+    pub(super) fn new(args: &Options, invocation: &Invocation, bounds: Option<&str>) -> Self {
+        let mut command = invocation.command.clone();
         DROPPED_FLAGS
             .iter()
             .for_each(|flag| _ = command.remove(flag));

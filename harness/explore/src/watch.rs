@@ -13,7 +13,7 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// Watches a search and decides when it must end: after Ctrl-C, after this time, or when the process uses this much
 /// memory.
-pub(crate) struct Watcher {
+pub struct Watcher {
     progress: tribunal_report::progress::Progress,
     began: Instant,
     time: Duration,
@@ -29,7 +29,7 @@ pub(crate) struct Watcher {
 }
 
 impl Watcher {
-    pub(crate) fn new(quiet: bool, time: Duration, memory: usize) -> Self {
+    pub fn new(quiet: bool, time: Duration, memory: usize) -> Self {
         Self {
             progress: tribunal_report::progress::Progress::without_end(quiet),
             began: now(),
@@ -60,7 +60,7 @@ impl Watcher {
     }
 
     /// Waits a moment, unless the search ends. Returns why the search must end, if it must.
-    pub(crate) fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
+    pub fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
         if search.distinct == 0 && self.has_peers {
             return self.wait("waiting for the other workers");
         }
@@ -113,7 +113,7 @@ impl Watcher {
     }
 
     /// Ends the watch. Returns how long the search took.
-    pub(crate) fn finish(&self) -> Duration {
+    pub fn finish(&self) -> Duration {
         self.progress.finish();
         self.began.elapsed()
     }

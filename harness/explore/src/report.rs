@@ -18,16 +18,16 @@ use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, json};
+use tribunal_session::Invocation;
 use tribunal_session::interrupt::unless_interrupted;
 use tribunal_session::invocation::CommandLine;
 use tribunal_session::outcome::Summary;
 use tribunal_session::publish::Publisher;
 use tribunal_simulator::explore::why_cut;
 
-use super::flags::Args;
 use super::kept::KeptSearch;
-use crate::cli::Resolved;
-use crate::cli::files::traces::Replay;
+use super::options::Options;
+use crate::traces::Replay;
 
 /// The file in the run folder with the trace of the last counterexample, unless `--output` names another.
 const TRACE_FILE: &str = "explore.jsonl";
@@ -78,7 +78,7 @@ impl<'a> Violation<'a> {
 }
 
 pub(super) struct Reporter<'a> {
-    pub(super) args: &'a Args,
+    pub(super) args: &'a Options,
     pub(super) publisher: Publisher<'a>,
     /// The search that a regression test repeats. One near a trace cannot be kept.
     pub(super) kept: Option<KeptSearch>,
@@ -89,7 +89,7 @@ pub(super) struct Reporter<'a> {
 
 impl<'a> Reporter<'a> {
     /// Creates the run folder. `inputs` has the trace of `--near`.
-    pub(super) fn begin(args: &'a Args, resolved: &Resolved, inputs: &[PathBuf]) -> Self {
+    pub(super) fn begin(args: &'a Options, invocation: &Invocation, inputs: &[PathBuf]) -> Self {
         let name = if inputs.is_empty() {
             &args.protocol
         } else {
@@ -97,11 +97,16 @@ impl<'a> Reporter<'a> {
         };
         Self {
             args,
-            publisher: Publisher::begin(&args.report, &format!("explore-{name}"), resolved, inputs),
+            publisher: Publisher::begin(
+                &args.report,
+                &format!("explore-{name}"),
+                invocation,
+                inputs,
+            ),
             kept: inputs
                 .is_empty()
-                .then(|| KeptSearch::new(args, resolved, None)),
-            command: resolved.command.clone(),
+                .then(|| KeptSearch::new(args, invocation, None)),
+            command: invocation.command.clone(),
             title: format!("explore.{name}"),
         }
     }

@@ -26,13 +26,12 @@ use tribunal_simulator::explore::plan::Widening;
 use tribunal_simulator::explore::{config_of, doubt_of, properties_of, why_cut};
 use tribunal_simulator::runner::runner;
 
-use super::flags::{Args, SearchOrder};
+use super::options::{Options, SearchOrder};
 use super::outcome::Outcome;
 use super::searched::FinishedSearch;
 use super::watch::Watcher;
 use super::{deep, wider};
-use crate::cli::Resolved;
-use crate::cli::files::traces::property_label;
+use crate::traces::property_label;
 
 /// The most states of a small search in the first two rounds.
 const STATES: [usize; 2] = [2_000, 32_000];
@@ -64,7 +63,7 @@ pub(super) struct Pending {
     preset: &'static SearchPreset,
     /// The direction in which it is wider than the preset, and by how many steps.
     wider: Option<(String, u8)>,
-    args: Args,
+    args: Options,
     /// The limit of states of its next attempt. Only the default search has `usize::MAX`.
     states: usize,
     /// Its limit in the second round.
@@ -131,7 +130,7 @@ impl Totals {
 
 /// The searches of a protocol, and what they have achieved.
 pub(super) struct Rounds<'a> {
-    args: &'a Args,
+    args: &'a Options,
     protocol: &'static Protocol,
     watcher: Watcher,
     /// The small searches, until the first round begins.
@@ -153,18 +152,14 @@ pub(super) struct Rounds<'a> {
 }
 
 impl<'a> Rounds<'a> {
-    pub(super) fn new(
-        args: &'a Args,
-        protocol: &'static Protocol,
-        resolved: &Resolved,
-    ) -> anyhow::Result<Self> {
+    pub(super) fn new(args: &'a Options, protocol: &'static Protocol) -> anyhow::Result<Self> {
         // The first large search is the default one. The others need a budget.
         let count = if args.budget.is_some() { usize::MAX } else { 1 };
         let prepare = |presets: &'static [SearchPreset], count| {
             let searches = presets
                 .iter()
                 .take(count)
-                .filter_map(|preset| Pending::of(args, protocol, preset, resolved).transpose());
+                .filter_map(|preset| Pending::of(args, protocol, preset).transpose());
             searches.collect::<anyhow::Result<Vec<_>>>()
         };
         let small = prepare(runner(protocol).quick(), usize::MAX)?;
@@ -449,12 +444,11 @@ impl Widening for Rounds<'_> {
 impl Pending {
     /// Prepares a recommended search, unless its properties are off or it does not fit the user's bounds.
     fn of(
-        args: &Args,
+        args: &Options,
         protocol: &'static Protocol,
         preset: &'static SearchPreset,
-        resolved: &Resolved,
     ) -> anyhow::Result<Option<Self>> {
-        let Some(mut args) = args.recommended(protocol, preset, resolved)? else {
+        let Some(mut args) = args.recommended(protocol, preset)? else {
             return Ok(None);
         };
         let enabled = properties_of(protocol.name, args.request(protocol)?.properties.as_deref())
@@ -467,7 +461,7 @@ impl Pending {
         }
 
         // An aimed search fits its limit of states only with its own properties.
-        let plain = Args::of_words(protocol.name, preset.flags)?;
+        let plain = Options::of_words(protocol.name, preset.flags)?;
         let own_limit = plain
             .max_states
             .filter(|_| plain.strategy != SearchOrder::Random);

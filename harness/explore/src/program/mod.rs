@@ -14,23 +14,20 @@ use tribunal_protocols::Bugs;
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::pages::diagram;
 use tribunal_session::files::scratch::scratch_folder;
-use tribunal_session::interrupt;
+use tribunal_session::invocation::shell_line;
+use tribunal_session::{Invocation, interrupt};
 use tribunal_simulator::explore::ExploreRequest;
 use tribunal_simulator::explore::plan::{Clients, Deepening, OpenBounds, Opening};
 
-use super::flags::{Args, operations_of};
 use super::kept::KeptSearch;
+use super::options::{Options, operations_of};
 use super::report::Reporter;
-use super::serve;
-use crate::cli::Resolved;
-use crate::cli::plan::command_line;
+use crate::Listen;
+use crate::options::Setting;
 use target::{Attempt, Program};
 
-/// The flags that only programs have.
-const OWN_FLAGS: [&str; 3] = ["workload", "level", "topology"];
-
 /// The flags that only protocols have, and why.
-const REFUSED_FLAGS: [(&str, &str); 6] = [
+const PROTOCOL_FLAGS: [(&str, &str); 6] = [
     (
         "search all-searches bugs set",
         "it needs a built-in protocol",
@@ -54,20 +51,10 @@ const REFUSED_FLAGS: [(&str, &str); 6] = [
     ),
 ];
 
-/// Fails if a search of a protocol has arguments for a program.
-pub(super) fn refuse_flags(args: &Args, resolved: &Resolved) -> Result<(), Failure> {
-    if args.program.command.is_empty() && !OWN_FLAGS.iter().any(|flag| resolved.is_typed(flag)) {
-        return Ok(());
-    }
-    Err(Failure::usage(
-        "a command, --workload, --level and --topology need `tribunal explore maelstrom`",
-    ))
-}
-
-pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
-    check_flags(args, resolved)?;
-    let (config, codec) = config_of(args, resolved)?;
-    let mut open = open_bounds(args, resolved, codec.name)?;
+pub(super) fn run(args: &Options, invocation: &Invocation, listen: Listen) -> anyhow::Result<Exit> {
+    check_flags(args)?;
+    let (config, codec) = config_of(args)?;
+    let mut open = open_bounds(args, codec.name)?;
 
     let scratch = scratch_folder()?;
     let mut setup = WorldSetup::new(config, codec, scratch.path().join("nodes"));
@@ -95,15 +82,15 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         open.request.budget.operations = open.clients.remove(0);
         let (search, options, presenter) =
             explorer.for_browser(&open.request, open.options, diagram::picture)?;
-        let (_, address) = serve::listen(address, &args.program.command.join(" "))?;
+        let (_, address) = listen(address, &args.program.command.join(" "))?;
         tribunal_exploration::serve_with(search, &options, address, presenter)
             .map_err(Failure::usage)?;
         return Ok(Exit::Valid);
     }
 
-    let mut reporter = Reporter::begin(args, resolved, &[]);
+    let mut reporter = Reporter::begin(args, invocation, &[]);
     open.options = args.options_with_storage(reporter.publisher.path())?;
-    let mut program = Program::new(args, resolved, codec.name, &open, explorer);
+    let mut program = Program::new(args, codec.name, &open, explorer);
     let opening = program.opening();
     let mut results = Deepening::run(&mut program, &open, opening.as_ref())?;
 
@@ -113,16 +100,50 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     {
         reporter.kept = Some(KeptSearch::new(
             args,
-            resolved,
+            invocation,
             Some(&kept_flags(failed, &open.clients[0], opening.as_ref())),
         ));
     }
     for attempt in &mut results.searches {
         if let Some(counterexample) = &mut attempt.explored.counterexample {
-            counterexample.header.command = Some(command_line::typed());
+            counterexample.header.command = Some(shell_line(&invocation.arguments[1..]));
         }
     }
     report::finish(reporter, codec.name, &mut program, &results)
+}
+
+/// Lists the flags that do not apply to a program or to its workload, each with the reason.
+pub(super) fn unused_flags(args: &Options) -> Vec<(&'static str, String)> {
+    let mut unused = Vec::new();
+    for (flags, why) in PROTOCOL_FLAGS {
+        let with_reason = |flag| {
+            (
+                flag,
+                format!("--{flag} does not apply to a Maelstrom program: {why}"),
+            )
+        };
+        unused.extend(flags.split(' ').map(with_reason));
+    }
+
+    let workload = args.program.workload.as_deref().unwrap_or_default();
+    if let Ok(codec) = WorkloadCodec::find(workload) {
+        let flags = [
+            (
+                "deep-states",
+                !Operations::of(codec.name).templates.is_empty(),
+            ),
+            ("level", codec.has_isolation_levels()),
+            ("topology", codec.name == "broadcast"),
+        ];
+        let with_reason = |(flag, _)| {
+            (
+                flag,
+                format!("--{flag} does not apply to the workload {workload}"),
+            )
+        };
+        unused.extend(flags.into_iter().filter(|it| !it.1).map(with_reason));
+    }
+    unused
 }
 
 /// Returns the bounds that a regression test searches. After the steps of a random run, the program must still serve a
@@ -178,7 +199,7 @@ fn exact_flags(attempt: &Attempt) -> String {
 }
 
 /// Returns the user's search, and the bounds that are left to choose.
-fn open_bounds(args: &Args, resolved: &Resolved, workload: &str) -> Result<OpenBounds, Failure> {
+fn open_bounds(args: &Options, workload: &str) -> Result<OpenBounds, Failure> {
     let request = request_of(args)?;
     let operations = Operations::of(workload);
     let parse =
@@ -206,15 +227,15 @@ fn open_bounds(args: &Args, resolved: &Resolved, workload: &str) -> Result<OpenB
         clients,
         clients_of_turns,
         breaks: args.bounds.breaks,
-        timeouts: resolved.is_default("timeouts") && !is_walk,
-        grain: resolved.is_default("grain"),
-        crashes: resolved.is_default("crashes"),
+        timeouts: args.is_open(Setting::Timeouts) && !is_walk,
+        grain: args.is_open(Setting::Grain),
+        crashes: args.is_open(Setting::Crashes),
         waits: true,
         single: None,
     })
 }
 
-fn request_of(args: &Args) -> Result<ExploreRequest, Failure> {
+fn request_of(args: &Options) -> Result<ExploreRequest, Failure> {
     let mut request = args.request_with(Bugs::NONE)?;
     // A profile may set these for protocols.
     request.budget.resends = 0;
@@ -234,15 +255,7 @@ fn request_of(args: &Args) -> Result<ExploreRequest, Failure> {
     Ok(request)
 }
 
-fn check_flags(args: &Args, resolved: &Resolved) -> Result<(), Failure> {
-    for (flags, why) in REFUSED_FLAGS {
-        if let Some(flag) = flags.split(' ').find(|flag| resolved.is_typed(flag)) {
-            return Err(Failure::usage(format!(
-                "--{flag} does not apply to a Maelstrom program: {why}"
-            )));
-        }
-    }
-
+fn check_flags(args: &Options) -> Result<(), Failure> {
     if matches!(
         args.bounds.grain.atomicity,
         Atomicity::Elections | Atomicity::Rounds
@@ -254,10 +267,7 @@ fn check_flags(args: &Args, resolved: &Resolved) -> Result<(), Failure> {
     args.check_breaks()
 }
 
-fn config_of(
-    args: &Args,
-    resolved: &Resolved,
-) -> Result<(Config, &'static WorkloadCodec), Failure> {
+fn config_of(args: &Options) -> Result<(Config, &'static WorkloadCodec), Failure> {
     let program = &args.program;
     let Some(workload) = program
         .workload
@@ -271,21 +281,6 @@ fn config_of(
 
     let codec = WorkloadCodec::find(workload).map_err(Failure::usage)?;
     let has_transactions = codec.has_isolation_levels();
-    for (flag, applies) in [
-        (
-            "deep-states",
-            !Operations::of(codec.name).templates.is_empty(),
-        ),
-        ("level", has_transactions),
-        ("topology", codec.name == "broadcast"),
-    ] {
-        if resolved.is_typed(flag) && !applies {
-            return Err(Failure::usage(format!(
-                "--{flag} does not apply to the workload {workload}"
-            )));
-        }
-    }
-
     let config = Config {
         command: program.command.clone(),
         workload: codec.name.to_owned(),

@@ -9,13 +9,13 @@ use tribunal_histories::SortedSet;
 use tribunal_report::exit::Failure;
 use tribunal_simulator::names::protocol_named;
 
-use super::flags::{Args, SearchOrder};
+use super::options::{Options, SearchOrder};
 
 /// The file in a shard's run folder from which `tribunal campaign` merges the verdict.
-pub(crate) const SHARD_FILE: &str = "shard.json";
+pub const SHARD_FILE: &str = "shard.json";
 
 /// The most workers of a search. Each has a connection and two threads for every other.
-pub(crate) const WORKERS_MAX: usize = 256;
+pub const WORKERS_MAX: usize = 256;
 
 // The flags of a long search.
 #[derive(Clone, Debug, clap::Args)]
@@ -60,7 +60,7 @@ fn shard(text: &str) -> Result<Shard, &'static str> {
 }
 
 /// Checks the form of a worker's address. Its name may resolve only once that worker runs.
-pub(crate) fn peer(text: &str) -> Result<String, &'static str> {
+pub fn peer(text: &str) -> Result<String, &'static str> {
     match text.trim().rsplit_once(':') {
         Some((host, port)) if !host.is_empty() && matches!(port.parse::<u16>(), Ok(1..)) => {
             Ok(text.trim().to_owned())
@@ -99,9 +99,9 @@ impl LongSearch {
     }
 }
 
-impl Args {
+impl Options {
     /// Returns whether this is one exhaustive search, which can be divided into shards.
-    pub(crate) fn can_be_divided(&self) -> bool {
+    pub fn can_be_divided(&self) -> bool {
         let named = protocol_named(&self.protocol).and_then(|protocol| {
             let preset = self.named_preset(protocol)?;
             preset.map_or(Ok(self.clone()), |it| self.with_preset(protocol.name, it))

@@ -17,11 +17,11 @@ use tribunal_report::{Checked, Fact, Report};
 use tribunal_session::invocation::CommandLine;
 use tribunal_simulator::explore::plan::Unanswered;
 
-use super::super::flags::Args;
-use super::super::report::{Reporter, Violation};
 use super::obligations;
 use super::silent::SilentNodes;
 use super::target::{Attempt, Program, Results, Sample};
+use crate::options::Options;
+use crate::report::{Reporter, Violation};
 
 /// The flags that the next command leaves open. It keeps the user's faults and conditions.
 const RAISED_FLAGS: [&str; 11] = [
@@ -148,7 +148,7 @@ fn why_doubtful(violated: &str, excuse: Excuse) -> String {
 }
 
 /// Names the program, and the searches that have gone wrong.
-fn work(args: &Args, workload: &str, results: &Results) -> Vec<Fact> {
+fn work(args: &Options, workload: &str, results: &Results) -> Vec<Fact> {
     let nodes = counted(args.bounds.nodes.into(), "node");
     let ran = format!(
         "{}, {nodes}, workload {workload}",
@@ -184,7 +184,7 @@ fn describe(attempt: &Attempt) -> String {
 
 /// Says what searches without a violation have checked and assumed, and how to go further.
 fn describe_pass(
-    args: &Args,
+    args: &Options,
     workload: &str,
     program: &Program<'_>,
     results: &Results,
@@ -220,7 +220,7 @@ fn describe_pass(
     }
 }
 
-fn next_command(args: &Args, mut command: CommandLine) -> String {
+fn next_command(args: &Options, mut command: CommandLine) -> String {
     let minutes = args
         .budget
         .unwrap_or_default()
@@ -305,7 +305,7 @@ fn details(workload: &str, results: &Results, statistics: &Statistics) -> Vec<Fa
     facts
 }
 
-fn assumptions(args: &Args, searches: &[Attempt]) -> Vec<String> {
+fn assumptions(args: &Options, searches: &[Attempt]) -> Vec<String> {
     let mut assumed = vec![
         format!(
             "one schedule of threads and one stream of random numbers in each node (--seed {})",
