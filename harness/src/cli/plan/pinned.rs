@@ -7,10 +7,10 @@
 use std::process;
 
 use clap::{Arg, Command};
+use tribunal_campaign::plan::Defaults;
 use tribunal_report::exit::Failure;
 
 use super::profile::{Profile, Resolved};
-use crate::cli::run::campaign::plan::Defaults;
 
 /// The flags that select a profile.
 pub(crate) const PROFILE_FLAGS: [&str; 2] = ["config", "profile"];

@@ -10,6 +10,7 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_audit::world::{Environment, RecordedAudit};
+use tribunal_campaign::plan::Defaults;
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::SortedMap;
@@ -23,7 +24,6 @@ use tribunal_session::{Invocation, interrupt};
 
 use super::audit::AuditPlan;
 use super::{explore, simulate};
-use crate::cli::run::campaign::plan::Defaults;
 use crate::cli::{CliCommand, Resolved, parse_pinned};
 
 /// The internal command that runs a [`Job`].

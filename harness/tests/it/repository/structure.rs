@@ -94,15 +94,30 @@ fn dependencies(folder: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_three_branches_do_not_know_each_other() {
+    let checking = ["harness/check"];
     let simulating = ["protocols", "checkers/exploration", "harness/simulator"];
     let auditing = ["harness/virtual-time", "harness/audit"];
-    let shared = ["checkers", "harness/engine", "harness/report"];
-    let above = ["harness/maelstrom", "harness/live"];
+    let shared = [
+        "checkers",
+        "harness/engine",
+        "harness/report",
+        "harness/session",
+    ];
+    let above = [
+        "harness/maelstrom",
+        "harness/live",
+        "harness/explore",
+        "harness/campaign",
+    ];
 
     let forbidden = [
-        (&shared[..], [&simulating[..], &auditing, &above].concat()),
-        (&simulating, [&auditing[..], &above].concat()),
-        (&auditing, [&simulating[..], &above].concat()),
+        (
+            &shared[..],
+            [&checking[..], &simulating, &auditing, &above].concat(),
+        ),
+        (&checking, [&simulating[..], &auditing, &above].concat()),
+        (&simulating, [&checking[..], &auditing, &above].concat()),
+        (&auditing, [&checking[..], &simulating, &above].concat()),
     ];
     for (branch, others) in forbidden {
         for folder in branch {
@@ -126,7 +141,7 @@ fn the_plan_uses_no_later_stage() {
 
 /// The sources that may write, rename or delete files without `tribunal_histories::file`, each with the reason why no
 /// file of the user's can be among them.
-const DIRECT_WRITERS: [(&str, &str); 13] = [
+const DIRECT_WRITERS: [(&str, &str); 14] = [
     ("histories/src/file.rs", "the one way"),
     (
         "checkers/exploration/src/levels/",
@@ -158,15 +173,19 @@ const DIRECT_WRITERS: [(&str, &str); 13] = [
     ),
     (
         "harness/src/audit/process.rs",
-        "the link in a test's own folder",
+        "the last result in a test's own folder",
     ),
     (
-        "harness/src/cli/files/",
-        "`clean` and the status, in folders that are recognised as runs",
+        "harness/src/cli/files/clean.rs",
+        "deletes folders that are recognised as runs",
     ),
     (
-        "harness/src/cli/run/",
-        "moves and deletes within the new run folder",
+        "harness/session/src/",
+        "moves and deletes within the new run folder, and collects the output of children",
+    ),
+    (
+        "harness/simulator/src/export/subject.rs",
+        "deletes in a folder that was empty",
     ),
     (
         "harness/src/cli/setup/init/mod.rs",
@@ -209,9 +228,14 @@ fn files_are_written_in_one_way() {
         }
 
         let is_listed = DIRECT_WRITERS.iter().any(|it| path.starts_with(it.0));
-        // The command line writes only the output of its children directly.
-        let may_write =
-            is_listed && !path.starts_with("harness/src/") || path.ends_with("cli/interrupt.rs");
+        // The others only delete or move.
+        let only_deletes = [
+            "harness/src/",
+            "harness/session/",
+            "harness/simulator/src/export/",
+        ];
+        let may_write = is_listed && !only_deletes.iter().any(|it| path.starts_with(it))
+            || path.ends_with("session/src/interrupt.rs");
 
         assert!(
             may_write || !calls_any(&code, &writes),

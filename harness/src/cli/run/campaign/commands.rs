@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::process::Command;
 
+use tribunal_campaign::merged::{Merged, Purpose};
+use tribunal_campaign::part::Part;
+use tribunal_campaign::plan::{Dimension, SeedlessCommand, ShardPlan, take_flag};
+use tribunal_campaign::shard::{PartResult, Shard};
+use tribunal_campaign::test::Test;
 use tribunal_engine::util::secrets;
 use tribunal_report::exit::{Failure, interrupted};
 use tribunal_session::interrupt;
 
-use super::merged::{Merged, Purpose};
-use super::part::Part;
-use super::plan::{Dimension, SeedlessCommand, ShardPlan, take_flag};
-use super::shard::{PartResult, Shard};
-use super::test::Test;
 use crate::cli::plan::pinned::{self, PROFILE_FLAGS};
 use crate::cli::run::audit::AuditPlan;
 use crate::cli::run::job::Job;
@@ -122,8 +122,8 @@ fn run_part(part: &Part<'_>, resolved: &Resolved) -> anyhow::Result<PartResult> 
 mod tests {
     use serde_json::json;
 
-    use super::super::plan::dimension;
     use super::*;
+    use tribunal_campaign::plan::dimension;
 
     fn planned(command: &str, grid: &[Dimension], shards: usize) -> anyhow::Result<ShardPlan> {
         let words = Vec::from_iter(command.split(' ').map(str::to_owned));

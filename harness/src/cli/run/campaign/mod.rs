@@ -1,28 +1,15 @@
-//! `tribunal campaign`: divides a search that is too large for one machine into shards, for any system that runs many
-//! jobs.
-//!
-//! The result of a shard depends only on this program, the plan and the shard's number. The shard writes a single file,
-//! either completely or not at all. So it may run twice, on any machine that sees the plan's directory. [`merged`]
-//! combines the files in any order.
-//!
-//! The shards of a divided search run as workers where they can reach each other. They then need to run at the same time.
+//! `tribunal campaign`: divides a search that is too large for one machine into shards.
 
-mod claims;
 mod commands;
-mod limits;
-mod merged;
-mod numbers;
-mod part;
-pub(crate) mod plan;
-mod programs;
-mod schedulers;
-mod shard;
-mod test;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
+use tribunal_campaign::merged::{Merged, Purpose};
+use tribunal_campaign::numbers::{self, Numbers, numbers};
+use tribunal_campaign::plan::{self, ShardPlan};
+use tribunal_campaign::{schedulers, shard};
 use tribunal_engine::util::quantity::counted;
 use tribunal_explore as explore;
 use tribunal_report::directory::kept;
@@ -37,9 +24,6 @@ use tribunal_session::publish::Publisher;
 
 use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
-use merged::{Merged, Purpose};
-use numbers::{Numbers, numbers};
-use plan::ShardPlan;
 
 const PLAN: (&str, &str) = (
     "tribunal campaign plan night --shards 100 -- simulate raft --seeds 0..1000000",

@@ -2,11 +2,11 @@
 
 use tribunal_histories::SortedSet;
 
-pub(super) type Numbers = SortedSet<usize>;
+pub type Numbers = SortedSet<usize>;
 
-pub(super) const SHARDS_MAX: usize = 100_000;
+pub const SHARDS_MAX: usize = 100_000;
 
-pub(super) fn numbers(text: &str) -> Result<Numbers, String> {
+pub fn numbers(text: &str) -> Result<Numbers, String> {
     let mut numbers = Numbers::new();
     for part in text.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -24,7 +24,7 @@ pub(super) fn numbers(text: &str) -> Result<Numbers, String> {
 }
 
 /// Writes numbers in the form in which they are read.
-pub(super) fn listed(numbers: &Numbers) -> String {
+pub fn listed(numbers: &Numbers) -> String {
     let numbers = Vec::from_iter(numbers.iter().copied());
     let runs = numbers.chunk_by(|one, next| one + 1 == *next);
     let ranges = runs.map(|run| match run {

@@ -22,13 +22,13 @@ const VERSION: u32 = 1;
 const FILE: &str = "plan.json";
 
 /// The values that variables and a profile have given to flags, by their long names.
-pub(crate) type Defaults = SortedMap<String, String>;
+pub type Defaults = SortedMap<String, String>;
 
 /// A flag, and the values that it should have.
-pub(super) type Dimension = (String, Vec<String>);
+pub type Dimension = (String, Vec<String>);
 
 /// Parses `nodes=3,5`.
-pub(super) fn dimension(text: &str) -> Result<Dimension, String> {
+pub fn dimension(text: &str) -> Result<Dimension, String> {
     let parts = text.split_once('=');
     let (flag, values) = parts.ok_or("expected a flag and its values, such as nodes=3,5")?;
     let flag = flag.trim_start_matches('-').to_owned();
@@ -37,13 +37,13 @@ pub(super) fn dimension(text: &str) -> Result<Dimension, String> {
 
 /// The content of `plan.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ShardPlan {
+pub struct ShardPlan {
     tribunal: String,
     version: u32,
     /// The version of the program that created it. With other versions, a seed may give another run.
-    pub(super) tool_version: String,
-    pub(super) shards: usize,
-    pub(super) cells: Vec<SeedlessCommand>,
+    pub tool_version: String,
+    pub shards: usize,
+    pub cells: Vec<SeedlessCommand>,
     /// The digest of a plan that was read, from before its flags got their current names.
     #[serde(skip)]
     stored_digest: Option<Digest>,
@@ -51,15 +51,15 @@ pub(super) struct ShardPlan {
 
 /// A command without its seeds, and the seeds if it has any.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct SeedlessCommand {
-    pub(super) arguments: Vec<String>,
-    pub(super) seeds: Option<Range<u64>>,
+pub struct SeedlessCommand {
+    pub arguments: Vec<String>,
+    pub seeds: Option<Range<u64>>,
     /// True for an exhaustive search of which every shard makes a part.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_divided: bool,
+    pub is_divided: bool,
     /// The planner's defaults. Plans of earlier releases have none, and use those of each machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) defaults: Option<Defaults>,
+    pub defaults: Option<Defaults>,
 }
 
 impl SeedlessCommand {
@@ -70,14 +70,14 @@ impl SeedlessCommand {
         }
     }
 
-    pub(super) fn has_flag(&self, flag: &str) -> bool {
+    pub fn has_flag(&self, flag: &str) -> bool {
         self.arguments
             .iter()
             .any(|word| word.split('=').next() == Some(flag))
     }
 
     /// Returns the arguments with more flags. These come before the command of a program after `--`.
-    pub(super) fn with(&self, flags: &[String]) -> Vec<String> {
+    pub fn with(&self, flags: &[String]) -> Vec<String> {
         let end = self.arguments.iter().position(|word| word == "--");
         let (head, program) = self.arguments.split_at(end.unwrap_or(self.arguments.len()));
         [head, flags, program].concat()
@@ -98,7 +98,7 @@ fn with_current_names(defaults: &Defaults, command: &str) -> Defaults {
 }
 
 /// Removes `--name VALUE` and `--name=VALUE` from a command, and returns the last value. The words of an audited program stay.
-pub(crate) fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
+pub fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
     let flag = format!("--{name}");
     let is_flag = |word: &String| word.split('=').next() == Some(&flag);
 
@@ -114,10 +114,7 @@ pub(crate) fn take_flag(words: &mut Vec<String>, name: &str) -> Option<String> {
 
 impl ShardPlan {
     /// Returns the settings of a command with every combination of these values.
-    pub(super) fn cells(
-        command: &[String],
-        grid: &[Dimension],
-    ) -> Result<Vec<SeedlessCommand>, Failure> {
+    pub fn cells(command: &[String], grid: &[Dimension]) -> Result<Vec<SeedlessCommand>, Failure> {
         let is_known = |name: &&String| ["simulate", "audit", "explore"].contains(&name.as_str());
         let Some(kind) = command.first().filter(is_known) else {
             let why = "the command after `--` must be `simulate`, `audit` or `explore`";
@@ -160,7 +157,7 @@ impl ShardPlan {
     }
 
     /// Creates a plan for these settings, each of which has its options in `tests`.
-    pub(super) fn new(
+    pub fn new(
         mut cells: Vec<SeedlessCommand>,
         tests: &[Test],
         shards: usize,
@@ -193,7 +190,7 @@ impl ShardPlan {
     }
 
     /// Reads the plan in a directory.
-    pub(super) fn read(directory: &Path) -> Result<Self, Failure> {
+    pub fn read(directory: &Path) -> Result<Self, Failure> {
         let path = directory.join(FILE);
         refuse_newer::<VERSION>(&path)?;
 
@@ -209,7 +206,7 @@ impl ShardPlan {
     }
 
     /// Checks that this program can run shards of the plan.
-    pub(super) fn check_runnable(&self) -> Result<(), Failure> {
+    pub fn check_runnable(&self) -> Result<(), Failure> {
         let current = env!("CARGO_PKG_VERSION");
         if self.tool_version != current {
             return Err(Failure::usage(format!(
@@ -225,7 +222,7 @@ impl ShardPlan {
         Ok(())
     }
 
-    pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
+    pub fn write(&self, directory: &Path) -> Result<(), Failure> {
         let paths = [
             FILE,
             "merged.json",
@@ -245,7 +242,7 @@ impl ShardPlan {
     }
 
     /// Returns the digest that shows that a shard's file belongs to this plan.
-    pub(super) fn digest(&self) -> Digest {
+    pub fn digest(&self) -> Digest {
         self.stored_digest.unwrap_or_else(|| {
             let text = serde_json::to_string(self).unwrap_or_default();
             Digest::default().then(&text)
@@ -254,7 +251,7 @@ impl ShardPlan {
 
     /// Returns the parts of a shard. It has its share of the seeds of each setting. Settings without seeds are
     /// dealt out to the shards, unless they are divided.
-    pub(super) fn parts(&self, shard: usize) -> Vec<(usize, Option<Range<u64>>)> {
+    pub fn parts(&self, shard: usize) -> Vec<(usize, Option<Range<u64>>)> {
         let share = |(number, cell): (usize, &SeedlessCommand)| match &cell.seeds {
             None => (cell.is_divided || number % self.shards == shard).then_some((number, None)),
             Some(seeds) => {
@@ -271,7 +268,7 @@ impl ShardPlan {
     }
 
     /// Returns whether its shards can run as workers, which make each search together.
-    pub(super) fn suits_workers(&self) -> bool {
+    pub fn suits_workers(&self) -> bool {
         let suits =
             |cell: &SeedlessCommand| cell.is_divided && !cell.has_flag("--checkpoint-every");
         self.shards <= explore::WORKERS_MAX
@@ -282,7 +279,7 @@ impl ShardPlan {
     /// Returns a plan with the same settings and the next seeds. The total number of seeds is the same, but settings
     /// whose later shards showed more new things get more of them. Settings without seeds are complete and are left
     /// out.
-    pub(super) fn next(&self, news: &[usize]) -> Self {
+    pub fn next(&self, news: &[usize]) -> Self {
         let weight = |number: usize| 1 + 3 * news.get(number).copied().unwrap_or(0) as u64;
         let cells = self.cells.iter().enumerate();
         let cells = cells.filter_map(|(number, cell)| {

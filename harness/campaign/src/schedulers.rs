@@ -24,7 +24,7 @@ const SLURM_TASKS: usize = 1_001;
 /// The restarts after which Kubernetes gives a search up. If one worker ends, all of them restart.
 const RESTARTS_PER_WORKER: usize = 10;
 
-pub(super) fn write(plan: &ShardPlan, directory: &Path) -> Result<(), Failure> {
+pub fn write(plan: &ShardPlan, directory: &Path) -> Result<(), Failure> {
     let whole = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
     for (name, text) in [
         ("slurm.sh", slurm(plan, &whole)),
@@ -57,7 +57,7 @@ fn within_project(folder: &Path) -> Option<&Path> {
 
 /// Changes to the folder in which the plan was made, if it names files that exist only there. Returns the absolute path
 /// of the plan's directory.
-pub(super) fn enter_project(plan: &ShardPlan, directory: &Path) -> std::io::Result<PathBuf> {
+pub fn enter_project(plan: &ShardPlan, directory: &Path) -> std::io::Result<PathBuf> {
     let directory = std::path::absolute(directory)?;
     let project =
         directory.join(std::fs::read_to_string(directory.join(PROJECT_FILE)).unwrap_or_default());
@@ -78,20 +78,20 @@ fn in_repository(folder: &Path) -> Option<&Path> {
 }
 
 /// Returns whether the jobs of a campaign start workers. Those of earlier releases are job arrays, whatever their plan.
-pub(super) fn has_worker_jobs(directory: &Path) -> bool {
+pub fn has_worker_jobs(directory: &Path) -> bool {
     std::fs::read_to_string(directory.join("slurm.sh"))
         .is_ok_and(|script| script.contains(" --peers "))
 }
 
 /// Returns the command that submits the Slurm tasks of these shards again.
-pub(super) fn resubmit(shards: &Numbers, directory: &Path) -> String {
+pub fn resubmit(shards: &Numbers, directory: &Path) -> String {
     let tasks: Numbers = shards.iter().map(|shard| shard % SLURM_TASKS).collect();
     let script = shell_word(&directory.join("slurm.sh"));
     format!("sbatch --array={} {script}", listed(&tasks))
 }
 
 /// Returns a path quoted for a shell.
-pub(super) fn shell_word(path: &Path) -> String {
+pub fn shell_word(path: &Path) -> String {
     quoted(&path.display().to_string())
 }
 
@@ -108,9 +108,9 @@ fn slurm(plan: &ShardPlan, directory: &Path) -> String {
     let directory = shell_word(directory);
     filled(
         if plan.suits_workers() {
-            include_str!("slurm-workers.sh")
+            include_str!("jobs/slurm-workers.sh")
         } else {
-            include_str!("slurm.sh")
+            include_str!("jobs/slurm.sh")
         },
         &[
             ("{last}", (plan.shards - 1).to_string()),
@@ -136,11 +136,11 @@ fn kubernetes(plan: &ShardPlan, directory: &Path) -> String {
 
     filled(
         if plan.suits_workers() {
-            include_str!("kubernetes-workers.yaml")
+            include_str!("jobs/kubernetes-workers.yaml")
         } else if is_audit {
-            include_str!("kubernetes-audit.yaml")
+            include_str!("jobs/kubernetes-audit.yaml")
         } else {
-            include_str!("kubernetes.yaml")
+            include_str!("jobs/kubernetes.yaml")
         },
         &[
             ("{last}", (plan.shards - 1).to_string()),
@@ -167,7 +167,7 @@ fn github(plan: &ShardPlan, directory: &Path) -> String {
     // Every JSON string is also a valid YAML string.
     let campaign = serde_json::Value::from(directory.display().to_string());
     filled(
-        include_str!("github.yml"),
+        include_str!("jobs/github.yml"),
         &[
             ("{shards}", plan.shards.to_string()),
             ("{last}", (plan.shards - 1).to_string()),

@@ -23,31 +23,31 @@ use super::test::Test;
 /// The run folder of a job, below the folder of its part.
 const RUN: &str = "out/latest";
 
-pub(crate) struct Part<'a> {
-    pub(crate) cell: &'a SeedlessCommand,
+pub struct Part<'a> {
+    pub cell: &'a SeedlessCommand,
     test: &'a Test,
     /// The index of the setting.
     number: usize,
     /// The command of the setting, with the flags of a divided search.
-    pub(crate) arguments: Vec<String>,
+    pub arguments: Vec<String>,
     seeds: Option<Range<u64>>,
     /// The index of its only workload, and the number of workloads that share the limits of the setting.
-    pub(crate) workload: Option<usize>,
+    pub workload: Option<usize>,
     workloads: usize,
     /// A copy of what earlier rounds have learned, to which its search adds.
-    pub(crate) corpus: Option<PathBuf>,
+    pub corpus: Option<PathBuf>,
     work: TempDir,
 }
 
 /// The digests of what a part tests, from before it runs.
-pub(crate) struct Versions {
+pub struct Versions {
     subject: Option<Digest>,
     programs: Programs,
 }
 
 impl Shard<'_> {
     /// Returns its parts. With the addresses of `peers`, it is one of the workers of each search.
-    pub(crate) fn parts<'a>(
+    pub fn parts<'a>(
         &'a self,
         tests: &'a [Test],
         peers: &[String],
@@ -131,12 +131,12 @@ fn worker_flags(
 
 impl Part<'_> {
     /// Returns the folder for the files of its job.
-    pub(crate) fn folder(&self) -> &Path {
+    pub fn folder(&self) -> &Path {
         self.work.path()
     }
 
     /// Reduces the seeds and the limits of the setting to its share.
-    pub(crate) fn select_seeds(&self, seeds: &mut SeedOptions) {
+    pub fn select_seeds(&self, seeds: &mut SeedOptions) {
         if let Some(range) = &self.seeds {
             seeds.set_range(range.clone());
         }
@@ -144,7 +144,7 @@ impl Part<'_> {
         seeds.runs = seeds.runs.map(|it| it.div_ceil(self.workloads as u64));
     }
 
-    pub(crate) fn versions(&self) -> Versions {
+    pub fn versions(&self) -> Versions {
         Versions {
             subject: self.test.subject_digest(),
             programs: Programs::of(self.test, &self.cell.arguments),
@@ -152,7 +152,7 @@ impl Part<'_> {
     }
 
     /// Collects the result of its job, which has printed this `output`.
-    pub(crate) fn result(
+    pub fn result(
         &self,
         mut versions: Versions,
         output: &Output,

@@ -25,42 +25,42 @@ const VERSION: u32 = 1;
 
 /// The file of a shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct ShardResult {
+pub struct ShardResult {
     #[serde(default)]
     version: Version<VERSION>,
-    pub(super) plan: Digest,
-    pub(super) shard: usize,
+    pub plan: Digest,
+    pub shard: usize,
     /// The digest of the executable that ran it. Earlier releases did not record it.
-    pub(super) build: Option<Digest>,
-    pub(super) parts: Vec<PartResult>,
+    pub build: Option<Digest>,
+    pub parts: Vec<PartResult>,
 }
 
 /// The result of a part, which is a command with or without seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct PartResult {
-    pub(super) cell: usize,
-    pub(super) seeds: Option<Range<u64>>,
+pub struct PartResult {
+    pub(crate) cell: usize,
+    pub(crate) seeds: Option<Range<u64>>,
     /// The digest of its subject file. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) subject: Option<Digest>,
+    pub(crate) subject: Option<Digest>,
     #[serde(default, skip_serializing_if = "Programs::is_empty")]
-    pub(super) programs: Programs,
-    pub(super) exit: i32,
+    pub(crate) programs: Programs,
+    pub(crate) exit: i32,
     /// What the command printed.
-    pub(super) text: String,
+    pub(crate) text: String,
     #[serde(flatten)]
-    pub(super) outcome: Outcome,
+    pub(crate) outcome: Outcome,
     /// The search's corpus, if the command audits a server in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) corpus: Option<Corpus>,
+    pub(crate) corpus: Option<Corpus>,
     /// Its share of a divided search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) share: Option<ShardSummary>,
+    pub(crate) share: Option<ShardSummary>,
 }
 
 impl PartResult {
     /// Returns whether its subject file has changed since it ran. `subjects` has the digest for each setting.
-    pub(super) fn is_outdated(&self, subjects: &[Option<Digest>]) -> bool {
+    pub fn is_outdated(&self, subjects: &[Option<Digest>]) -> bool {
         let current = || *subjects.get(self.cell)?;
         self.subject
             .is_some_and(|old| current().is_some_and(|new| new != old))
@@ -68,7 +68,7 @@ impl PartResult {
 
     /// Returns its verdict. `--expect` and `--fail-on` change the exit code, so that counts only for the searches of early
     /// releases, which have no conclusion.
-    pub(super) fn answer(&self) -> Answer {
+    pub fn answer(&self) -> Answer {
         match (self.outcome.conclusion.answer, self.exit) {
             (Some(Answer::Valid), 0 | 1) | (None, 0) => Answer::Valid,
             (Some(Answer::Invalid), _) | (None, 1) => Answer::Invalid,
@@ -82,7 +82,7 @@ fn file(directory: &Path, shard: usize) -> PathBuf {
 }
 
 /// Reads the result of a shard, if it has one.
-pub(super) fn read(
+pub fn read(
     plan: &ShardPlan,
     directory: &Path,
     shard: usize,
@@ -110,16 +110,12 @@ pub(super) fn read(
 }
 
 /// Returns the file with what earlier rounds have learned about a setting. All shards begin with it.
-pub(super) fn corpus_file(directory: &Path, cell: usize) -> PathBuf {
+pub fn corpus_file(directory: &Path, cell: usize) -> PathBuf {
     directory.join("corpus").join(format!("{cell}.json"))
 }
 
 /// Merges what the shards of a round have learned, for the next round.
-pub(super) fn pass_on_corpus(
-    plan: &ShardPlan,
-    directory: &Path,
-    next: &Path,
-) -> anyhow::Result<()> {
+pub fn pass_on_corpus(plan: &ShardPlan, directory: &Path, next: &Path) -> anyhow::Result<()> {
     let mut merged = vec![Corpus::default(); plan.cells.len()];
     // A missing shard has learned nothing.
     for bytes in (0..plan.shards).filter_map(|shard| fs::read(file(directory, shard)).ok()) {
@@ -140,23 +136,19 @@ pub(super) fn pass_on_corpus(
 }
 
 /// A shard that is running.
-pub(crate) struct Shard<'a> {
-    pub(super) plan: &'a ShardPlan,
+pub struct Shard<'a> {
+    pub plan: &'a ShardPlan,
     /// The directory of the plan.
-    pub(super) directory: &'a Path,
-    pub(super) number: usize,
+    pub directory: &'a Path,
+    pub number: usize,
     /// The same shard may be running elsewhere, even with the same process id. So each run works in a folder with a
     /// random name, and the last result remains.
-    pub(super) work: TempDir,
+    pub work: TempDir,
     build: Digest,
 }
 
 impl<'a> Shard<'a> {
-    pub(crate) fn begin(
-        plan: &'a ShardPlan,
-        directory: &'a Path,
-        number: usize,
-    ) -> Result<Self, Failure> {
+    pub fn begin(plan: &'a ShardPlan, directory: &'a Path, number: usize) -> Result<Self, Failure> {
         // Only an earlier result of this shard may be replaced.
         read(plan, directory, number)?;
         let build = this_build().map_err(Failure::io)?;
@@ -176,7 +168,7 @@ impl<'a> Shard<'a> {
     }
 
     /// Writes the results of all its parts.
-    pub(crate) fn finish(&self, parts: Vec<PartResult>) -> Result<(), Failure> {
+    pub fn finish(&self, parts: Vec<PartResult>) -> Result<(), Failure> {
         let result = ShardResult {
             version: Version,
             plan: self.plan.digest(),

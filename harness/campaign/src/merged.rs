@@ -42,8 +42,8 @@ struct MergedFailure {
 
 /// The combined results, as `merged.json` has them.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct Merged {
-    pub(super) missing: Numbers,
+pub struct Merged {
+    pub missing: Numbers,
     /// Everything that runs count, added up.
     totals: Totals,
     failures: SortedMap<String, MergedFailure>,
@@ -78,7 +78,7 @@ pub(super) struct Merged {
 
 /// The reason for reading a campaign, which decides what becomes of shards whose programs have changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub enum Purpose {
     /// They count as missing.
     Run,
     /// Their failures are shown, but the campaign cannot pass.
@@ -99,7 +99,7 @@ fn length(found: &StoredFailure) -> (usize, u64) {
 
 impl Merged {
     /// Reads and combines the files that exist. `tests` has the options of each setting.
-    pub(super) fn read(
+    pub fn read(
         plan: &ShardPlan,
         tests: &[Test],
         directory: &Path,
@@ -337,7 +337,7 @@ impl Merged {
     }
 
     /// Returns, for each setting, how many things only the second half of the shards has shown.
-    pub(super) fn news(&self) -> Vec<usize> {
+    pub fn news(&self) -> Vec<usize> {
         let settings = self.shown.keys().last().map_or(0, |last| last + 1);
         let is_late = |(_, shard): &(_, &usize)| **shard >= self.shards.div_ceil(2);
         let late = |cell: usize| {
@@ -388,12 +388,12 @@ impl Merged {
         decision
     }
 
-    pub(super) fn exit(&self) -> Exit {
+    pub fn exit(&self) -> Exit {
         self.decision().status.into()
     }
 
     /// Returns the fields of `verdict.json` that say what was tested.
-    pub(super) fn conclusion(&self) -> Json {
+    pub fn conclusion(&self) -> Json {
         let mut json = tribunal_report::json::limits(&self.decision());
         json["effects"] = json!(self.limits.evidence.effects);
         json["error_lines"] = json!(self.limits.evidence.error_lines);
@@ -406,12 +406,12 @@ impl Merged {
         json
     }
 
-    pub(super) fn runs(&self) -> u64 {
+    pub fn runs(&self) -> u64 {
         self.totals.runs().unwrap_or_default()
     }
 
     /// Returns the content of `merged.json` on one line, with the verdict.
-    pub(super) fn json(&self) -> String {
+    pub fn json(&self) -> String {
         let mut json = json!(self);
         json["answer"] = self.exit().answer().name().into();
         json["conclusion"] = self.conclusion();
@@ -429,7 +429,7 @@ impl Merged {
 
     /// Returns the verdict, the failures, the command that runs missing shards, and whether more seeds are likely to
     /// help.
-    pub(super) fn report<'a>(&self, directory: &Path) -> Report<'a> {
+    pub fn report<'a>(&self, directory: &Path) -> Report<'a> {
         let (place, program) = (shell_word(directory), program());
         let mut report = Report::of_decision("campaign", &self.decision(), self.headline());
         report.add_standings(&self.regressions);
@@ -531,7 +531,7 @@ impl Merged {
     }
 
     /// Writes the shortest trace and the regression entry of each failure, to its folder in `failures` of a directory.
-    pub(super) fn write_failures(&self, directory: &Path) -> Result<(), Failure> {
+    pub fn write_failures(&self, directory: &Path) -> Result<(), Failure> {
         for (name, MergedFailure { shortest, .. }) in &self.failures {
             let folder = directory.join("failures").join(name);
             if let Some(trace) = &shortest.trace {
@@ -548,7 +548,7 @@ impl Merged {
     }
 
     /// Writes `merged.json`, and the files of the failures.
-    pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
+    pub fn write(&self, directory: &Path) -> Result<(), Failure> {
         let path = directory.join("merged.json");
         outputs::check(&path, MERGED, [])?;
         write_json(&path, self)?;

@@ -7,7 +7,7 @@ use tribunal_explore as explore;
 use tribunal_histories::Digest;
 use tribunal_report::exit::Failure;
 
-pub(crate) enum Test {
+pub enum Test {
     Simulation,
     Server(Box<server::Options>),
     /// The audit of a Maelstrom program with this command.
