@@ -8,17 +8,13 @@
 //! ```
 
 use std::path::Path;
-use std::time::Duration;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tribunal_engine::conclude::{Conclusion, Expectations};
 use tribunal_engine::judge::evidence::{Evidence, Limit};
 use tribunal_engine::judge::{Outcomes, history_of};
 use tribunal_engine::run::coverage::Topic;
-use tribunal_engine::search::sweep::Finish;
-use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
 use tribunal_report::folder::write_history;
@@ -175,15 +171,7 @@ impl InnerRun {
         fs::create_dir_all(finished_dir)?;
         write_timeline(&run)?;
 
-        // A replay has no plan, so the doubts about this run alone are listed here.
-        let totals = Totals::of_run(&plan.describe(), run.clone());
-        let expected = Expectations::default();
-        let alone = Conclusion::of(&[plan], totals, Finish::Complete, Duration::ZERO, expected);
-        let judged = JudgedRun {
-            run,
-            doubts: alone.decision.all_doubts(),
-            accepted: accepted.to_vec(),
-        };
+        let judged = JudgedRun::new(plan, run, accepted);
         Ok(outcomes::write(finished_dir, judged)?)
     }
 }

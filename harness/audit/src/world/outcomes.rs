@@ -1,17 +1,20 @@
 //! Passes the outcomes of a run from the process that judged it to this one.
 
 use std::path::Path;
+use std::time::Duration;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Judgement;
-use tribunal_engine::conclude::{Decision, Doubt, Findings};
+use tribunal_engine::conclude::{Conclusion, Decision, Doubt, Expectations, Findings};
 use tribunal_engine::judge::evidence::{Evidence, Limit, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation};
 use tribunal_engine::judge::{Operations, Outcomes, RunStats, history_of};
 use tribunal_engine::run::coverage::{Coverage, Topic};
-use tribunal_engine::subject::Observed;
+use tribunal_engine::search::sweep::Finish;
+use tribunal_engine::search::totals::Totals;
+use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::{Digest, EventRecord, History, SortedMap};
 
 use crate::ending::cut_short;
@@ -30,6 +33,19 @@ pub struct JudgedRun {
 }
 
 impl JudgedRun {
+    /// Lists the doubts about a run alone. That happens now, because a replay has no plan.
+    pub(crate) fn new(plan: &dyn Subject, run: Observed, accepted: &[Topic]) -> Self {
+        let totals = Totals::of_run(&plan.describe(), run.clone());
+        let expected = Expectations::default();
+        let alone = Conclusion::of(&[plan], totals, Finish::Complete, Duration::ZERO, expected);
+
+        Self {
+            run,
+            doubts: alone.decision.all_doubts(),
+            accepted: accepted.to_vec(),
+        }
+    }
+
     /// Decides the verdict of this run alone. The user may accept more than the audit did.
     pub fn decide(&self, also_accepted: &[Topic]) -> Decision {
         let accepted = [&self.accepted, also_accepted].concat();

@@ -4,11 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_test_needs::needs;
+use tribunal_test_support::volume::scaled;
 
 use crate::support::examples::example;
 use crate::support::invocation::{Ended, Place};
 use crate::support::says;
-use crate::support::volume::scaled;
 
 /// Returns the command for an example program in Rust.
 pub(crate) fn rust(program: &str) -> String {

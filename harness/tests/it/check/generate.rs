@@ -6,9 +6,9 @@ use tribunal_checkers::transactions::level::{Isolation, LEVELS};
 use tribunal_checkers::{Answer, CheckRequest, check_history};
 use tribunal_histories::format::load;
 use tribunal_histories::{BuildOptions, EventRecord, Format, synthetic};
+use tribunal_test_support::volume::stride;
 
 use crate::support::invocation::{Ended, Place};
-use crate::support::volume::stride;
 
 /// Returns the events of a file, without their line numbers.
 fn events(path: &Path) -> Vec<EventRecord> {

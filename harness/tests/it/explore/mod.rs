@@ -3,6 +3,5 @@
 mod actors;
 mod claims;
 mod command;
-mod counterexamples;
 mod programs;
 mod workers;

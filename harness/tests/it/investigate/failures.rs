@@ -4,9 +4,9 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 use tribunal_test_needs::needs;
+use tribunal_test_support::on_two_threads;
 
 use crate::support::invocation::Place;
-use crate::support::on_two_threads;
 use crate::support::says;
 
 /// Returns the command on the line with this label.

@@ -12,9 +12,9 @@ use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::runner;
 use tribunal_simulator::runtime::sim::RunObserver;
 use tribunal_simulator::shrink::shrink;
+use tribunal_test_support::on_two_threads;
 
 use crate::support::invocation::Place;
-use crate::support::on_two_threads;
 
 /// Returns the trace of the first run with a planted bug that breaks what the registry says. Without properties, the
 /// run's history must be wrong.

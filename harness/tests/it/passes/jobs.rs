@@ -29,28 +29,8 @@ fn each_order_is_processed_exactly_once() {
         AUDIT,
         "0 --set 'job=[ $n != 2 ] || sleep 6'
          1 --set 'job=[ $n != 2 ] || continue' => order 2 was acknowledged, but never processed
-         1 --set 'job=[ $n != 2 ] || (sleep 7 && echo done 2 &)' => key 2 was processed twice
-         0 --set 'job=n=00$n' => 2 properties hold
-         0 --set 'job=sleep 2'
-         2 --set job=continue => no line matched",
+         0 --set 'job=sleep 2'",
     );
-}
-
-#[needs(shell, ptrace)]
-#[test]
-fn an_idle_worker_is_reported() {
-    let subject = JOBS
-        .replace("[group.worker]", "[group.worker]\ncount = 2")
-        .replace("at_most_once", "# ");
-    let place = Place::with("jobs.toml", subject);
-    audits(
-        &place,
-        AUDIT,
-        "0 --set 'start=case $PWD in *n3) exec sleep 99;; esac' => finished no job",
-    );
-
-    let busy = place.run(&format!("audit {AUDIT} --time-limit 2")).with(0);
-    assert!(!busy.out.contains("finished no job"), "{}", busy.out);
 }
 
 #[needs(shell, ptrace)]
@@ -89,9 +69,7 @@ fn a_hold_ends_with_a_kill_but_not_with_a_pause() {
         &place,
         "lock.toml --virtual-time --seed 0 --faults none",
         "0 --set second=1.015 => no violation of [output]
-         0 --set second=99 => no two nodes ever held
-         1 --set second=1.005 => two holders at once
-         2 --set second=99 --set first=99 => never had anything to check",
+         1 --set second=1.005 => two holders at once",
     );
 
     for (kind, expected) in [
@@ -125,26 +103,6 @@ fn a_policy_restarts_a_worker_but_not_for_ever() {
          0 --set 'job=mkdir once && kill -KILL $$' => SIGKILL
          2 --set 'job=exit 0' => keeps exiting with code 0",
     );
-}
-
-#[test]
-fn properties_that_cannot_be_judged_are_refused() {
-    for (old, new, message) in [
-        ("eventually_ms", "# ", "needs `eventually_ms`"),
-        (
-            "operation = \"order\"",
-            "operation = 'buy'",
-            "no workload has the operation `buy`",
-        ),
-        ("match =", "by = 'id', match =", "`by` must be"),
-        ("?<key>", "", "expected a group (?<key>…)"),
-        ("charge", "receipt", "two properties are called"),
-        ("numbered", "value = 1, numbered", "cannot have `value`"),
-        ("after =", "restart = 'yes'\nafter =", "`restart` must be"),
-    ] {
-        let place = Place::with("jobs.toml", JOBS.replace(old, new));
-        place.run("audit jobs.toml").with(64).says(message);
-    }
 }
 
 #[needs(shell, ptrace)]

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use tribunal_test_needs::needs;
+use tribunal_test_support::on_two_threads;
 
 use crate::support::browser::{shown_in, shown_in_frames};
 use crate::support::invocation::Place;
-use crate::support::on_two_threads;
 
 /// What the test asks the page, each question with its name. The size of a text in a picture is the size at which the
 /// picture is shown.

@@ -6,11 +6,11 @@ use std::path::Path;
 
 use serde_json::Value;
 use tribunal_test_needs::needs;
+use tribunal_test_support::on_two_threads;
 
 use super::{contents, run_limited};
 use crate::audit::file::file;
 use crate::support::invocation::Place;
-use crate::support::on_two_threads;
 
 const SKEW: &str = "\
 {:type :invoke :f :txn :value [[:r 1 nil] [:append 2 1]] :process 0}

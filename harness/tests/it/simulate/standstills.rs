@@ -4,8 +4,9 @@
 use std::fs;
 use std::path::Path;
 
+use tribunal_test_support::on_two_threads;
+
 use crate::support::invocation::Place;
-use crate::support::on_two_threads;
 
 /// Planted bugs that block a cluster, each with a run that shows it.
 const RUNS: [&str; 11] = [

@@ -7,9 +7,10 @@ use serde_json::{Value as Json, json};
 use tribunal_engine::investigate::regression::{Regression, file};
 use tribunal_exploration::ShardSummary;
 use tribunal_test_needs::needs;
+use tribunal_test_support::on_two_threads;
 
 use super::{place_with, sample};
-use crate::support::{on_two_threads, says};
+use crate::support::says;
 
 /// The exploration that has written the checkpoints.
 const SEARCH: &str = "explore paxos --actors 2 --terms 1 --timeouts 0 --grain answers --client 'propose 1' --client 'propose 2'";

@@ -116,3 +116,83 @@ fn nodes_fall_back_to_loopback_unless_the_user_names_the_network() {
             .contains("forbidden")
     );
 }
+
+#[track_caller]
+fn assert_refused(lines: &str, message: &str) {
+    let error = audit(lines, |_| {}).err().unwrap_or_default();
+    assert!(error.contains(message), "{lines}\n{error}");
+}
+
+#[test]
+fn a_wrong_declaration_is_refused() {
+    const ORDERS: &str = "workloads = ['orders']\n[workload.orders]";
+    const MIX: &str = "mix = [{ f = 'order', numbered = true }, { f = 'count', final = true }]";
+
+    for (declaration, message) in [
+        ("reciepts.effect = 'read'", "not in `mix`"),
+        ("crash.effect = 'update'", "reserved name"),
+        ("count.refusable = true", "missing field `effect`"),
+        ("count.effect = 'transaction'", "list of steps"),
+        (
+            "count = { effect = 'read', returns = 'nothing' }",
+            "returns nothing",
+        ),
+        (
+            "count = { effect = 'read', repeatable = false }",
+            "always be repeated",
+        ),
+        (
+            "order = { effect = 'compare-and-set', refusable = false }",
+            "always be refused",
+        ),
+        (
+            "count = { effect = 'take', repeatable = false }\n[checker.late]\ncommand = ['true']\neventually_ms = 9",
+            "repeats all final operations",
+        ),
+    ] {
+        assert_refused(&format!("{ORDERS}\n{MIX}\ndeclare.{declaration}"), message);
+    }
+
+    let register = "model = 'register'\nmix = [{ f = 'write' }]\ndeclare.write.effect = 'read'";
+    assert_refused(
+        &format!("{ORDERS}\n{register}"),
+        "is an update in the model",
+    );
+}
+
+#[test]
+fn properties_that_cannot_be_judged_are_refused() {
+    const JOBS: &str = r"workloads = ['orders']
+[workload.orders]
+mix = [{ f = 'order', numbered = true }]
+[output]
+eventually_ms = 8000
+at_least_once.receipt = { operation = 'order', match = 'done (?<key>\d+)' }
+at_most_once.charge = 'done (?<key>\d+)'";
+
+    for (old, new, message) in [
+        ("eventually_ms", "# ", "needs `eventually_ms`"),
+        (
+            "operation = 'order'",
+            "operation = 'buy'",
+            "no workload has the operation `buy`",
+        ),
+        ("match =", "by = 'id', match =", "`by` must be"),
+        ("?<key>", "", "expected a group (?<key>…)"),
+        ("charge", "receipt", "two properties are called"),
+        ("numbered", "value = 1, numbered", "cannot have `value`"),
+    ] {
+        assert_refused(&JOBS.replace(old, new), message);
+    }
+
+    let policy = SUBJECT.replace("[node]", "[node]\nrestart = 'yes'");
+    let error = Settings::parse("store.toml", policy).err();
+    assert!(error.unwrap().contains("`restart` must be"));
+}
+
+#[test]
+fn a_variant_of_a_built_in_fault_does_not_bypass_the_users_fault() {
+    let own = "[faults]\nreset.begin = ['true']";
+    let error = audit(own, |it| it.faults = "reset:one".to_owned()).err();
+    assert!(error.unwrap().contains("defines its own"));
+}

@@ -14,7 +14,7 @@ impl Judge<'_> {
         limits.any(|it| matches!(it, Limit::OperatorNeeded { .. }))
     }
 
-    /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
+    /// Judges whether any operation completed after everything was healed. In real time, a failure proves nothing.
     pub(super) fn check_recovery(&self, history: &History) -> Verdict {
         if self.needs_operator() {
             return holds(
@@ -34,7 +34,7 @@ impl Judge<'_> {
             late().next().is_none() || late().any(|late| late.returned.is_some())
         });
         if is_answered {
-            let text = "operations succeeded after all faults were healed";
+            let text = "operations completed after all faults were healed";
             return holds(LIVENESS, text, 1);
         }
         let unknown = vec!["whether the system recovers".to_owned()];

@@ -1,6 +1,7 @@
 //! The plan of runs against a subject that a file describes.
 
 mod database;
+mod events;
 mod level;
 mod obligations;
 mod outages;

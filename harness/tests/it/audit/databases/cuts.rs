@@ -10,11 +10,11 @@ use std::thread;
 
 use serde_json::{Value, json};
 use tribunal_test_needs::needs;
+use tribunal_test_support::volume::stride;
 
 use super::object_store::{Behaviour, ObjectStore};
 use super::servers::{Server, command, wait_until};
 use crate::support::invocation::Place;
-use crate::support::volume::stride;
 
 /// More than any exchange has. Keys begin here, so that all have the same length.
 const BYTES_MAX: usize = 4_000;

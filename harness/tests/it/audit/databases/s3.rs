@@ -1,11 +1,11 @@
 //! Audits of an S3 bucket by its URL.
 
 use tribunal_test_needs::needs;
+use tribunal_test_support::on_two_threads;
 
 use super::object_store::{Behaviour, ObjectStore};
 use super::servers::{audit, command, free_port};
 use crate::support::invocation::{Ended, Place};
-use crate::support::on_two_threads;
 
 const LOAD: &str = "--keys 1 --ops 200 --rate 100000";
 

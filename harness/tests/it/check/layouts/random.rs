@@ -1,10 +1,10 @@
 //! Writes histories with known verdicts in random layouts. Set `SEED` to try others.
 
 use serde_json::{Value, json};
+use tribunal_test_support::volume::scaled;
 
 use super::options;
 use crate::support::invocation::Place;
-use crate::support::volume::scaled;
 
 const TIMES: [(&str, &str); 3] = [
     ("start", "end"),

@@ -1,10 +1,10 @@
 //! More seeds and waivers never hide a part that has stopped, and a promise that was not exercised prevents a pass.
 
 use tribunal_test_needs::needs;
+use tribunal_test_support::volume;
 
 use super::draw;
 use crate::passes::progress::{AUDIT, restart, store};
-use crate::support::volume;
 
 const CASES: u64 = 4;
 

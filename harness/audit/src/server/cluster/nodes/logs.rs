@@ -1,43 +1,21 @@
 //! Follows the nodes' logs, for protocol events and for the properties in `[output]`.
 
-use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use tribunal_checkers::properties::events::{EventChecker, ReplicaPosition};
+use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{log_writes, watch_log};
 
 use super::Nodes;
 use crate::Time;
-use crate::events::EventTail;
 use crate::events::JudgedEvents;
 use crate::platform::hosts::host_of_node;
 use crate::server::cluster::context::RunContext;
 use crate::server::logs::lines::{Life, Line};
-use crate::server::plan::Plan;
 
 /// A node is in a loop if it prints this much while it is idle, and this many times as much as usual.
 const LOOP_BYTES_PER_S: u64 = 50_000;
 const LOOP_FACTOR: u64 = 5;
-
-/// Prepares to read the protocol events in the nodes' output.
-pub(super) fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
-    let settings = &plan.settings;
-    let mut checker = EventChecker::of_cluster(plan.nodes)
-        .allowing_silent_nodes()
-        .requiring(&settings.events.required);
-    if let Some(table) = &settings.tables.events {
-        checker = checker.with_protocol(table.protocol);
-    }
-    // The output of another machine may arrive after the messages that followed it.
-    if !settings.remote_hosts.is_empty() {
-        checker = checker.without_clock();
-    }
-
-    let logs =
-        NodeId::all(plan.nodes).map(|node| (node.to_string(), folder.join(format!("{node}.log"))));
-    EventTail::new(checker, settings.events.patterns.clone(), logs)
-}
 
 /// Returns whether a property depends on the order of lines from different nodes.
 fn needs_order(run: &RunContext) -> bool {

@@ -29,7 +29,6 @@ use tribunal_histories::{NodeId, NodeSet};
 use self::damage::Damage;
 use self::disks::Disks;
 use self::exits::Exits;
-use self::logs::follow_events;
 use self::ports::Ports;
 use self::stops::Stops;
 use super::context::RunContext;
@@ -138,7 +137,7 @@ impl Nodes {
             },
             clocks: BTreeMap::new(),
             channels: Channels::new(&run.folder, plan.time),
-            events: follow_events(plan, &run.folder),
+            events: plan.follow_events(&run.folder),
             log_lengths: LogLengths::default(),
             ticks: 0,
         };

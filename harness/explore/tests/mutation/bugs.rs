@@ -4,9 +4,8 @@
 use tribunal_explore::mutation::{WAYS, hunt};
 use tribunal_protocols::bugs::FoundBy;
 use tribunal_protocols::registry::PROTOCOLS;
-
-use crate::support::on_two_threads;
-use crate::support::volume::stride;
+use tribunal_test_support::on_two_threads;
+use tribunal_test_support::volume::stride;
 
 #[test]
 fn every_planted_bug_is_found() {

@@ -10,10 +10,10 @@ use tribunal_engine::judge::outcomes::{LINEARIZABILITY, Outcomes};
 use tribunal_protocols::registry::Protocol;
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::runner;
+use tribunal_test_support::on_two_threads;
+use tribunal_test_support::volume::scaled;
 
 use super::run;
-use crate::support::on_two_threads;
-use crate::support::volume::scaled;
 
 /// Protocols with some of their workloads (all, if none is named), the sizes of clusters, and the number of seeds
 /// within which everything must be seen.

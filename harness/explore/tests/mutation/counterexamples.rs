@@ -7,8 +7,7 @@
 use tribunal_explore::mutation::{Attempt, hunt};
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
-
-use crate::support::on_two_threads;
+use tribunal_test_support::on_two_threads;
 
 const TABLE: &str = include_str!("counterexamples.tsv");
 

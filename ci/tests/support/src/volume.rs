@@ -4,7 +4,7 @@
 const PUSH_DIVISOR: usize = 5;
 
 /// Returns the distance between the cases that run: 1 if `FULL_VOLUME` is set.
-pub(crate) fn stride() -> usize {
+pub fn stride() -> usize {
     match std::env::var_os("FULL_VOLUME") {
         Some(_) => 1,
         None => PUSH_DIVISOR,
@@ -12,6 +12,6 @@ pub(crate) fn stride() -> usize {
 }
 
 /// Returns the full number if `FULL_VOLUME` is set, and a part of it otherwise.
-pub(crate) fn scaled(full: u64) -> u64 {
+pub fn scaled(full: u64) -> u64 {
     full.div_ceil(stride() as u64)
 }

@@ -4,7 +4,6 @@ use tribunal_engine::plan::workload::Options;
 use tribunal_simulator::plan::{Driver, Plan};
 
 use super::{plan, run};
-use crate::support::invocation::Ended;
 
 const RUNS: u64 = 2_000;
 /// The most bytes that a run may leave behind on average. A single task that is never freed takes several kilobytes.
@@ -32,9 +31,12 @@ fn runs_leave_no_memory_behind() {
             .args([name, "--exact"])
             .env(ALONE, "1")
             .output();
-        Ended::from(output.expect("this program starts"))
-            .with(0)
-            .says(" 1 passed");
+        let output = output.expect("this program starts");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(
+            output.status.success() && text.contains(" 1 passed"),
+            "{text}"
+        );
         return;
     }
 

@@ -7,9 +7,9 @@ use tribunal_histories::{Digest, EventRecord, Trace};
 use tribunal_simulator::plan::Driver;
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
+use tribunal_test_support::on_two_threads;
 
 use super::{WORKLOADS, plan, run};
-use crate::support::on_two_threads;
 
 /// Returns what must be the same: every step, and everything that clients saw with its time.
 fn identity(workload: &str, driver: Driver, seed: u64) -> (Digest, Vec<EventRecord>) {

@@ -6,10 +6,10 @@ use tribunal_checkers::{Answer, CheckRequest, check_history};
 use tribunal_engine::judge::outcomes::{Outcomes, broken_isolation};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_simulator::plan::Plan;
+use tribunal_test_support::on_two_threads;
+use tribunal_test_support::volume::scaled;
 
 use super::run;
-use crate::support::on_two_threads;
-use crate::support::volume::scaled;
 
 /// A planted bug, the weakest level that it breaks, and the strongest level that must still hold. The names of bugs
 /// begin with TX for Raft and with TP for two-phase commit.

@@ -1,0 +1,4 @@
+//! The planted bugs are found.
+
+mod bugs;
+mod counterexamples;
