@@ -12,7 +12,7 @@
 //! log-matching  52,114  logs that have an entry with the same index and term are identical up to it
 //! ```
 //!
-//! A terminal shows these tables with `--verbose`. A claim is also stored in `verdict.json`, from which a campaign combines those of its shards.
+//! A terminal shows these tables with `--verbose`. A campaign combines the claims of its shards.
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::conclude::Doubt;

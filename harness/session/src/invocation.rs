@@ -1,6 +1,6 @@
 //! The command that has started a test. Run folders record it, and reports print variants of it.
 //!
-//! It decides nothing about the test: everything that does is in the test's options.
+//! The runs of a test follow from its options alone. The command is only compared with those of kept failures.
 
 use std::ffi::OsStr;
 

@@ -191,8 +191,8 @@ impl Job {
         exit.with_context(|| format!("the test has ended with {status}"))
     }
 
-    /// Runs the job in a child process with a `folder` for its files. Returns what it has printed,
-    /// and its outcome or the error that has ended it.
+    /// Runs the job in a child process with a `folder` for its files. Returns what it has printed, and its outcome
+    /// or the error that has ended it.
     pub(crate) fn run_quietly(
         mut self,
         mut process: Command,

@@ -32,7 +32,8 @@ use crate::server::{
 };
 use crate::stored::Stored;
 use crate::world::{
-    FirstRun, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time, limit_jobs,
+    FirstRun, InVirtualTime, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time,
+    limit_jobs,
 };
 
 /// The folder beside the runs with the logs of the last first run that failed in virtual time.
@@ -124,11 +125,13 @@ impl Options {
         if inside().is_none() {
             audit.warnings().iter().for_each(|it| note(it));
         }
+
         let name = format!("file-{}", audit.settings.name);
         let mut regressions = self.regressions()?;
         let mut clock = audit.clock()?;
         let corpus = self.corpus.as_deref().map(corpus::read).transpose()?;
         let corpus = corpus.unwrap_or_default();
+
         let mut first = None;
         if clock == Clock::Virtual && !self.virtual_time {
             match self.first_world(serialized, &audit, &corpus, &name, invocation)? {
@@ -146,6 +149,7 @@ impl Options {
         for plan in &plans {
             plan.name_model_in(&mut regressions.kept.entries);
         }
+
         let directory = first.as_ref().map(|first| first.directory.clone());
         if self.self_test {
             // The first run has only chosen the kind of time.
@@ -159,29 +163,20 @@ impl Options {
             Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
         session.programs = Some(PROGRAMS);
         session.subject_file = self.text_for_page();
+
         let folder = session.directory().join(NODES);
         let plans = audit.plans(&clock, &machine, &folder)?;
         let what = audit.describe(&plans, &clock);
         let mut options = self.sweep(&audit, &corpus, &clock)?;
         if clock == Clock::Virtual {
             let mut worlds = in_virtual_time(serialized, plans, &folder, audit.world_limit());
-            limit_jobs(&mut worlds, options.jobs);
-            if let Some(FirstWorld { run, .. }) = first {
-                session.add_time(run.took);
-                if self.is_search(&clock) && !self.seeds.names_seeds() {
-                    options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
-                }
-                if run.is_hopeless() && self.is_search(&clock) {
-                    options.until = Some(Answer::Unknown);
-                }
-                worlds[0].keep(run);
-            }
-            if self.is_search(&clock) {
-                as_search(&mut worlds, corpus);
-                session.save_corpus(self.corpus.clone());
-            } else if self.is_one_run() && self.schedule_from.is_none() {
-                session.facts.push(Fact::new("search", SEARCH_OFF));
-            }
+            self.prepare_worlds(
+                &mut worlds,
+                first.map(|it| it.run),
+                corpus,
+                &mut session,
+                &mut options,
+            );
             return session.run(&erased(&worlds), &what, &self.seeds, &options);
         }
 
@@ -189,6 +184,37 @@ impl Options {
         let started = plans[0].start_first(options.seeds.start, &interrupted);
         started.map_err(Failure::unavailable)?;
         session.run(&erased(&plans), &what, &self.seeds, &options)
+    }
+
+    /// Counts the `first` run, if one was made already, and makes the worlds a search unless the user has named seeds.
+    fn prepare_worlds(
+        &self,
+        worlds: &mut [InVirtualTime<Plan>],
+        first: Option<FirstRun>,
+        corpus: Corpus,
+        session: &mut Session<'_>,
+        options: &mut sweep::Options,
+    ) {
+        let is_search = self.is_search(&Clock::Virtual);
+        limit_jobs(worlds, options.jobs);
+
+        if let Some(run) = first {
+            session.add_time(run.took);
+            if is_search && !self.seeds.names_seeds() {
+                options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
+            }
+            if run.is_hopeless() && is_search {
+                options.until = Some(Answer::Unknown);
+            }
+            worlds[0].keep(run);
+        }
+
+        if is_search {
+            as_search(worlds, corpus);
+            session.save_corpus(self.corpus.clone());
+        } else if self.is_one_run() && self.schedule_from.is_none() {
+            session.facts.push(Fact::new("search", SEARCH_OFF));
+        }
     }
 
     /// Returns the subject file without its secrets. A Compose file is left out, because it is only a part of its subject.
