@@ -6,8 +6,6 @@
 mod paxos;
 mod raft;
 mod reported;
-#[cfg(feature = "cli")]
-pub mod subject;
 mod zab;
 
 use tribunal_checkers::properties::events::Origin;

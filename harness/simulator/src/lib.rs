@@ -17,6 +17,8 @@ mod conditions;
 pub mod explore;
 pub mod export;
 #[cfg(feature = "cli")]
+pub mod exporting;
+#[cfg(feature = "cli")]
 #[allow(missing_docs, reason = "only the command line uses it")]
 pub mod names;
 pub mod nearest;

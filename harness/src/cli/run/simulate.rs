@@ -12,7 +12,7 @@ use tribunal_report::progress::note;
 use tribunal_session::options::values::job_count;
 use tribunal_session::options::{SeedOptions, VerdictOptions};
 use tribunal_session::sweep::{RUNS, Session};
-use tribunal_simulator::export::subject::Exporting;
+use tribunal_simulator::exporting::Exporting;
 use tribunal_simulator::options::{SimulationOptions, described};
 use tribunal_simulator::plan::Plan;
 

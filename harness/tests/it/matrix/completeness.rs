@@ -28,7 +28,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 /// The implementations that only pass each run on or make none, and inject no faults themselves.
 const WRAPPERS: &[&str] = &[
     "audit/src/server/real_time.rs",
-    "simulator/src/export/subject.rs",
+    "simulator/src/exporting.rs",
     "engine/src/driver/subtotal/outline.rs",
     "engine/src/investigate/regression/excuse.rs",
     "simulator/src/explore/deep.rs",

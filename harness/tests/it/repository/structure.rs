@@ -184,7 +184,7 @@ const DIRECT_WRITERS: [(&str, &str); 14] = [
         "moves and deletes within the new run folder, and collects the output of children",
     ),
     (
-        "harness/simulator/src/export/subject.rs",
+        "harness/simulator/src/exporting.rs",
         "deletes in a folder that was empty",
     ),
     (
@@ -232,7 +232,7 @@ fn files_are_written_in_one_way() {
         let only_deletes = [
             "harness/src/",
             "harness/session/",
-            "harness/simulator/src/export/",
+            "harness/simulator/src/exporting.rs",
         ];
         let may_write = is_listed && !only_deletes.iter().any(|it| path.starts_with(it))
             || path.ends_with("session/src/interrupt.rs");
