@@ -182,11 +182,13 @@ impl Retry {
 }
 
 /// Tells the retries whose comparison has failed from those that were refused. Either the error says so, or the run has
-/// shown that only comparisons get it.
+/// shown that only comparisons get it, and only if their values differ. `hits_equal_values` checks the latter for the
+/// failures that its argument selects.
 pub(crate) fn find_mismatches(
     declarations: Declarations,
     events: &[EventRecord],
     retries: &mut [Retry],
+    hits_equal_values: impl Fn(&dyn Fn(&EventRecord) -> bool) -> bool,
 ) {
     let effect = |event: &EventRecord| declarations.of(&event.function).effect;
     let shape = |error: &Value| {
@@ -208,12 +210,20 @@ pub(crate) fn find_mismatches(
         }
     }
 
+    let mut are_shown = BTreeMap::new();
     for retry in retries {
         let is_comparison = events.get(retry.completion).map(effect) == Some(Effect::CompareAndSet);
         if is_comparison && let Reply::Failure(error) = &retry.attempt.reply {
-            let [comparisons, others] = counts.get(&shape(error)).copied().unwrap_or_default();
-            let is_shown = comparisons.min(other_updates) >= SAMPLES_MIN && others == 0;
-            if is_shown || error.as_name().is_some_and(is_mismatch) {
+            let kind = shape(error);
+            let is_shown = || {
+                let [comparisons, others] = counts.get(&kind).copied().unwrap_or_default();
+                comparisons.min(other_updates) >= SAMPLES_MIN
+                    && others == 0
+                    && !hits_equal_values(&|end| shape(&end.error) == kind)
+            };
+            if error.as_name().is_some_and(is_mismatch)
+                || *are_shown.entry(kind.clone()).or_insert_with(is_shown)
+            {
                 retry.attempt.reply = Reply::Mismatch(error.clone());
             }
         }
@@ -431,7 +441,7 @@ mod tests {
             overturned_ns: None,
         }];
 
-        find_mismatches(kv(), &events.concat(), &mut retries);
+        find_mismatches(kv(), &events.concat(), &mut retries, |_| false);
         retries[0].is_answered()
     }
 

@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level, violated_by};
+use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level, refusals, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
@@ -80,7 +80,7 @@ pub(super) fn judge(
         }
     };
     let folder = plan.directory.join(seed.to_string());
-    prepare(plan, &mut run, &folder);
+    prepare(plan, &mut run, &folder, stop);
     if plan.has_own_workload() {
         plan.declarations().annotate(&mut run.events);
     }
@@ -156,7 +156,7 @@ fn unless_cancelled(run: EndedRun) -> Result<EndedRun, Box<Verdict>> {
 }
 
 /// Brings a run into the form that the checkers expect.
-fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path) {
+fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path, stop: &dyn Fn() -> bool) {
     run.stalls
         .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
     if let Some(source) = plan.without_evidence {
@@ -164,7 +164,15 @@ fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path) {
     }
 
     if plan.retries() {
-        retries::find_mismatches(plan.declarations(), &run.events, &mut run.retries);
+        retries::find_mismatches(
+            plan.declarations(),
+            &run.events,
+            &mut run.retries,
+            |is_selected| {
+                let history = history_of(run.events.clone());
+                refusals::has_false_mismatch(&history, &programs::request(plan), is_selected, stop)
+            },
+        );
         retries::merge(&mut run.events, &mut run.retries);
 
         let answered = run.retries.iter().filter(|it| it.is_answered()).count();

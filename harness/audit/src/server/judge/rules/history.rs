@@ -122,6 +122,23 @@ pub(super) const ROWS: &[Row] = &[
         ..PLAIN
     },
     Row {
+        rule: "an error that only comparisons of other values get is a mismatch",
+        subject: "retry = true",
+        events: "write x 1 ok\n cas x [1,2] ok\n retry 2 no\n 12 times cas x [7,8] fail:no\n heal
+                 12 times write y 1 ok\n read x 2 ok",
+        answer: Answer::Invalid,
+        text: "was told that it had failed",
+        ..PLAIN
+    },
+    Row {
+        rule: "an error that a comparison of equal values gets too may be a refusal",
+        subject: "retry = true",
+        events: "write x 1 ok\n cas x [1,2] ok\n retry 2 no\n 12 times cas x [2,8] fail:no\n retry 1 ok\n heal
+                 12 times write y 1 ok\n read x 2 ok",
+        answer: Answer::Unknown,
+        ..PLAIN
+    },
+    Row {
         rule: "each node must answer after the faults",
         events: "write x 1 ok\n heal\n write x 2 ok at n1\n read x 2 ok at n2\n read x null info at n3",
         answer: Answer::Unknown,

@@ -3,6 +3,8 @@
 //! ```text
 //! write x 1 ok             function, key, value in JSON, and ok, fail or info; it counts for every node
 //! cas x [1,2] info at n2   it counts only for n2
+//! cas x [1,2] fail:busy    it has this error
+//! 12 times read x 1 ok
 //! retry 2 ok               the second operation is sent again, and succeeds or gets this error
 //! n1 prints done 7
 //! n1 applies 1 2           prints Raft's events for these indexes
@@ -37,7 +39,7 @@ pub(super) fn parse(plan: &Plan, folder: &Path, text: &'static str) -> EndedRun 
     run.log_lengths.writes.resize(plan.nodes, Vec::new());
     let (mut events, mut is_running) = (plan.follow_events(folder), true);
 
-    for line in text.lines() {
+    for line in text.lines().flat_map(repeated) {
         run.took_us += STEP_US;
         match Vec::from_iter(line.split_whitespace())[..] {
             ["heal"] => run.healed_after = Some(run.events.len()),
@@ -80,6 +82,12 @@ pub(super) fn parse(plan: &Plan, folder: &Path, text: &'static str) -> EndedRun 
     run
 }
 
+/// Expands `12 times LINE`.
+fn repeated(line: &str) -> impl Iterator<Item = &str> {
+    let (count, line) = line.split_once(" times ").unwrap_or(("1", line));
+    std::iter::repeat_n(line, count.trim().parse().unwrap())
+}
+
 fn node(name: &str) -> NodeId {
     NodeId::from_index(name[1..].parse::<usize>().unwrap() - 1)
 }
@@ -101,6 +109,11 @@ impl EndedRun {
         } else {
             value.clone()
         };
+
+        let (outcome, error) = match outcome.split_once(':') {
+            Some((outcome, error)) => (outcome, Value::text(error)),
+            None => (outcome, Value::Nil),
+        };
         let mut count = Operations::default();
         let (outcome, counted) = match outcome {
             "ok" => (Kind::Ok, &mut count.ok),
@@ -117,6 +130,8 @@ impl EndedRun {
                 ..EventRecord::new(client, kind, function, Value::text(key), value)
             });
         }
+
+        self.events.last_mut().unwrap().error = error;
 
         *self.faults.operations.entry(function).or_default() += count;
         for node in nodes {
