@@ -1,5 +1,4 @@
-//! Divides a search that is too large for one machine into shards, for any system that runs many
-//! jobs.
+//! Divides a search that is too large for one machine into shards, for any system that runs many jobs.
 //!
 //! The result of a shard depends only on this program, the plan and the shard's number. The shard writes a single file,
 //! either completely or not at all. So it may run twice, on any machine that sees the plan's directory. [`merged`]

@@ -456,6 +456,7 @@ impl Merged {
         if let Some(disabled) = self.limits.disabled_faults() {
             report.add_disabled_faults(&disabled);
         }
+
         let had_partitions = self.totals.has_partitions();
         let evidence = &self.limits.evidence;
         report.add_effects(&self.decision(), evidence, had_partitions);
@@ -464,6 +465,7 @@ impl Merged {
             report.add_events(coverage);
         }
         self.claims.describe(&self.searches, &mut report);
+
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.add_fact("missing", &missing);

@@ -201,6 +201,7 @@ pub(super) fn judge_loaded(
     let loaded = partitioned(loaded, &by)?.with_equal_times(options.equal_times);
     let request = request(options, loaded.origin, loaded.history.len());
     let loaded = with_initial_reads(loaded, options, &request)?;
+
     let stopped = Cell::new(None);
     let memory_bytes_max = CheckerEntry::named(&request.checker)
         .filter(|entry| !entry.is_linearizability)
@@ -214,10 +215,12 @@ pub(super) fn judge_loaded(
             format!("{why}\n  read as {mapping}")
         })
     })?;
+
     let deciding_option = deciding_option(&loaded.history, &request, &verdict, &stop);
     let text_for_number = (verdict.answer() == Answer::Invalid)
         .then(|| TextForNumber::in_invalid(&loaded, &request, &stop))
         .flatten();
+
     // If only the search for a smaller core was stopped, the verdict is still complete.
     let stopped = stopped.get();
     Ok(Checked {

@@ -84,10 +84,12 @@ pub(super) fn of(
         let levels = request.levels(&loaded.history).to_string();
         add("level", &levels, 1, level_sentence(request).to_owned());
     }
+
     let counts = entry
         .map(|entry| entry.meanings(&loaded.history, request))
         .unwrap_or_default();
     let semantics = request.semantics();
+
     let how = match semantics.nil_read {
         NilRead::Absent => "the object was absent",
         NilRead::Unconstrained => "any value may have been read",
@@ -95,6 +97,7 @@ pub(super) fn of(
     let sentence = format!("{}: {how}", counted(counts.nil_reads, "nil read"));
     let value = name_of(&NIL_READS, &semantics.nil_read);
     add("nil-read", value, counts.nil_reads, sentence);
+
     let how = match semantics.failed_cas {
         FailedCas::DidNotHappen => "ignored as having no effect",
         FailedCas::ObservedOther => "taken to have observed another value",
@@ -103,6 +106,7 @@ pub(super) fn of(
     let sentence = format!("{failed} {how}");
     let value = name_of(&FAILED_CAS, &semantics.failed_cas);
     add("failed-cas", value, counts.failed_cas, sentence);
+
     let how = match options.equal_times {
         EqualTimes::ByLine => "ordered by line",
         EqualTimes::Concurrent => "treated as concurrent",
@@ -113,15 +117,18 @@ pub(super) fn of(
     );
     let value = name_of(&EQUAL_TIMES, &options.equal_times);
     add("equal-times", value, at_equal_times, sentence);
+
     let reuses = loaded.history.reuses();
     let how = "the earlier operation may still take effect";
     let sentence = format!("{} after info: {how}", counted(reuses, "client reuse"));
     let value = name_of(&PROCESS_REUSES, &options.process_reuse);
     add("process-reuse", value, reuses, sentence);
+
     if let Some(disorder) = loaded.disorder {
         let value = name_of(&ORDERS, &options.sort());
         add("sort", value, disorder.events, out_of_order(disorder));
     }
+
     let found = counted(tuples, "[key value] tuple");
     let sentence = format!("{found}: each key is a separate object");
     add("partition-by", "tuple", tuples, sentence);

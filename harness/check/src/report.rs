@@ -77,6 +77,7 @@ fn of_checked<'a>(
             truncation.line
         );
     }
+
     report
         .notes
         .extend(checked.text_for_number.as_ref().map(|text| text.sentence()));
@@ -86,6 +87,7 @@ fn of_checked<'a>(
     if !checked.mapping.0.is_empty() {
         report.add_fact("fields", checked.mapping.to_string());
     }
+
     if let Judgement::Unknown { not_searched, .. } = &verdict.judgement
         && !not_searched.is_empty()
     {

@@ -12,8 +12,7 @@ use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
 use super::bounds::Grain;
-use super::options::{Bounds, Options, SearchOrder};
-use crate::options::Setting;
+use crate::options::{Bounds, Options, SearchOrder, Setting};
 
 /// With any of these settings, nothing is taken from the default search.
 const OWN_SEARCH: [Setting; 6] = [

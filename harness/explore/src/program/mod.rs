@@ -20,10 +20,9 @@ use tribunal_simulator::explore::ExploreRequest;
 use tribunal_simulator::explore::plan::{Clients, Deepening, OpenBounds, Opening};
 
 use super::kept::KeptSearch;
-use super::options::{Options, operations_of};
 use super::report::Reporter;
 use crate::Listen;
-use crate::options::Setting;
+use crate::options::{Options, Setting, operations_of};
 use target::{Attempt, Program};
 
 /// The flags that only protocols have, and why.

@@ -316,6 +316,7 @@ fn assumptions(args: &Options, searches: &[Attempt]) -> Vec<String> {
             HORIZON.as_secs()
         ),
     ];
+
     if searches.iter().any(|it| it.budget().crashes > 0) {
         assumed.push("nodes crash between inputs, and keep their files".to_owned());
     }
@@ -338,6 +339,7 @@ fn assumptions(args: &Options, searches: &[Attempt]) -> Vec<String> {
         assumed
             .push("on the way to a rare timer, the messages of frequent ones are lost".to_owned());
     }
+
     assumed.extend(guesses(searches));
     assumed
 }

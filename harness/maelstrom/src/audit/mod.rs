@@ -240,6 +240,7 @@ impl Options {
         let rate_per_s = self.rate.unwrap_or(if has_steps { 50.0 } else { 20.0 });
         let (rate, time_limit) = (rate_per_s as u32, self.time_limit(clock)?);
         let load = self.load.options(clock, members.count, rate, time_limit);
+
         let plan = |name: &String| {
             let codec = WorkloadCodec::find(name.trim()).map_err(Failure::usage)?;
             let mut options = load;
@@ -251,6 +252,7 @@ impl Options {
                 // Operations of unknown outcome make the search for an order exponential, and serve no other purpose.
                 options.processes = defaults.processes;
             }
+
             let mut omissions = Vec::from_iter(clock.fallback());
             let level = checked_level(
                 self.load.level.as_ref(),
@@ -270,9 +272,11 @@ impl Options {
                 exam: None,
                 isolation: level.map(|it| it.to_string()),
             };
+
             let mut world = WorldSetup::new(config, codec, directory.to_owned());
             world.time = clock.time();
             world.patience = self.node_timeout;
+
             let plan = Plan {
                 world,
                 options,

@@ -370,6 +370,7 @@ impl Judge<'_> {
             ..run.evidence.clone()
         };
         evidence.omit_all(excused.map(|line| Limit::DefectExcused { line }));
+
         let replica_sets = self.plan.replica_sets(run.unused);
         run.printed
             .add_evidence(EventSource::Output, &replica_sets, &mut evidence);
@@ -383,6 +384,7 @@ impl Judge<'_> {
             }
             _ => true,
         });
+
         evidence.effects.extend(files.crashes.effects.clone());
         evidence.omit_all(files.crashes.omissions.clone());
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {
