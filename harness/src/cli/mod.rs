@@ -45,8 +45,8 @@ use report::{errors, panics, serve};
 use run::audit::AuditPlan;
 use run::job::{Job, RUN_JOB};
 use run::{audit, bugs, campaign, explore, simulate, spread};
+pub use setup::catalogue;
 pub use setup::manual::PAGES;
-pub use setup::{catalogue, reference};
 use setup::{completions, doctor, init, list, manual};
 pub use tribunal_report::exit;
 
@@ -348,7 +348,7 @@ pub(crate) fn parse_audit(
 
 #[cfg(test)]
 mod tests {
-    use super::plan::flag_reference;
+    use super::plan::flag_reference::{self, assert_is_current};
     use super::*;
 
     /// Returns all commands that users can run, with their full names.
@@ -389,7 +389,12 @@ mod tests {
 
     #[test]
     fn the_flag_reference_is_up_to_date() {
-        flag_reference::assert_is_current(&flag_reference::markdown(&built()));
+        assert_is_current("flags.md", &flag_reference::markdown(&built()));
+    }
+
+    #[test]
+    fn the_reference_of_names_is_up_to_date() {
+        assert_is_current("names.md", &setup::reference::markdown());
     }
 
     #[test]

@@ -94,14 +94,16 @@ fn escaped(text: &str) -> String {
         .replace('\n', "<br>")
 }
 
-/// Compares the file with a page, or overwrites it if `UPDATE_DOCS` is set.
-pub(crate) fn assert_is_current(page: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/flags.md");
+/// Compares a file of the reference with a page, or overwrites it if `UPDATE_DOCS` is set.
+pub(crate) fn assert_is_current(name: &str, page: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../docs/reference")
+        .join(name);
     if std::env::var_os("UPDATE_DOCS").is_some() {
         fs::write(&path, page).unwrap();
     }
     assert!(
         fs::read_to_string(&path).unwrap_or_default() == page,
-        "docs/reference/flags.md is out of date: run UPDATE_DOCS=1 cargo test -p tribunal reference"
+        "docs/reference/{name} is out of date: run UPDATE_DOCS=1 cargo test --workspace reference"
     );
 }

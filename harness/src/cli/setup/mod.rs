@@ -6,4 +6,5 @@ pub(crate) mod doctor;
 pub(crate) mod init;
 pub(crate) mod list;
 pub(crate) mod manual;
-pub mod reference;
+#[cfg(test)]
+pub(crate) mod reference;

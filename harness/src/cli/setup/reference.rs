@@ -8,7 +8,7 @@ use tribunal_report::exit::EXIT_CODES;
 use super::catalogue::{Entry, Fact, SECTIONS, Section, properties};
 
 /// Returns the page with everything that users can choose from.
-pub fn markdown() -> String {
+pub(crate) fn markdown() -> String {
     let mut page = String::from(
         "# Workloads, faults and models\n\n\
          The names that flags accept. `tribunal list KIND` prints them with more details, and `tribunal COMMAND \

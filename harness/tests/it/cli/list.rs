@@ -1,10 +1,6 @@
-//! `tribunal list`, and the reference page with the same content.
-
-use std::fs;
-use std::path::Path;
+//! `tribunal list`.
 
 use tribunal::cli::catalogue::SECTIONS;
-use tribunal::cli::reference;
 
 use crate::support::invocation::{Ended, Place};
 
@@ -94,17 +90,4 @@ fn what_belongs_to_a_protocol_is_listed_alone() {
     list("models raft")
         .with(64)
         .says("do not belong to a protocol");
-}
-
-#[test]
-fn the_reference_page_is_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/names.md");
-    let page = reference::markdown();
-    if std::env::var_os("UPDATE_DOCS").is_some() {
-        fs::write(&path, &page).unwrap();
-    }
-    assert!(
-        fs::read_to_string(&path).unwrap_or_default() == page,
-        "docs/reference/names.md is out of date: run UPDATE_DOCS=1 cargo test -p tribunal reference"
-    );
 }
