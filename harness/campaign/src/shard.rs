@@ -46,7 +46,7 @@ pub struct PartResult {
     #[serde(default, skip_serializing_if = "Programs::is_empty")]
     pub(crate) programs: Programs,
     pub(crate) exit: i32,
-    /// What the command printed.
+    /// The output of the command.
     pub(crate) text: String,
     #[serde(flatten)]
     pub(crate) outcome: Outcome,

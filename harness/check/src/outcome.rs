@@ -12,7 +12,7 @@ use super::checked::{self, CheckStopped, Checked};
 use super::follow::{self, Followed};
 use super::options::Options;
 
-/// What is known about a history.
+/// The result of checking a history.
 pub enum Outcome {
     Judged(Box<Checked>),
     /// The history was followed, and is not available as a whole.

@@ -1,4 +1,4 @@
-//! What stored logs must show for a pass, and what a user should know about their reading.
+//! Lists the obligations of a check of stored logs, and the notes on how they were read.
 
 use tribunal_checkers::properties::events::ENTRY_EVENTS;
 use tribunal_engine::conclude::{Doubt, Findings, ledger};

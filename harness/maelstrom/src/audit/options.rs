@@ -1,4 +1,4 @@
-//! What the user asks of the audit of a Maelstrom program.
+//! The options of an audit of a Maelstrom program.
 
 use std::time::Duration;
 
