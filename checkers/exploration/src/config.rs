@@ -1,6 +1,6 @@
 //! The configuration of a search, and the model that is built from it.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
@@ -193,7 +193,7 @@ pub(super) fn search_from(
         fair: options.fairness.map(FairCheck::new),
         endings: KnownAnswers::default(),
         goal: options.goal.clone(),
-        stopped: AtomicBool::new(false),
+        stopped: options.stop.clone().unwrap_or_default(),
         visited: AtomicU64::new(0),
         beyond_depth: AtomicU64::new(0),
         endless: AtomicU64::new(0),

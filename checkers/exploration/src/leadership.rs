@@ -12,6 +12,8 @@ pub(super) struct Leadership {
     pub(super) leads: bool,
     /// The fingerprint of a term, ballot or epoch that has a leader.
     pub(super) term: Option<u32>,
+    /// True if the node crashes in the step.
+    pub(super) crashes: bool,
 }
 
 impl Leadership {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -27,6 +28,9 @@ pub struct SearchOptions {
     pub by_levels: bool,
     /// Set if the nodes stand for external programs.
     pub programs: Option<Programs>,
+    /// A node that sets this ends the search after the current action, which is the same one on every machine. The
+    /// result then has no cut, so the caller must add one.
+    pub stop: Option<Arc<AtomicBool>>,
     /// The [states](super::Exploration::violating_state) whose violations do not end the search.
     pub excused: Vec<u64>,
     /// Ends the search at the first step that reaches this goal, as if it violated [`Goal::REACHED`].

@@ -14,7 +14,8 @@ use super::leadership::Leadership;
 const WRITE: u64 = 1;
 const READ_AFTER_WRITE: u64 = 2;
 const SERVED_AFTER_FAILOVER: u64 = 4;
-const LEADERS_SHIFT: u32 = 3;
+const SERVED_AFTER_CRASH: u64 = 8;
+const LEADERS_SHIFT: u32 = 4;
 const TERMS_SHIFT: u32 = 56;
 
 /// The number of terms up to which a path is followed. The bug in Figure 8 of the Raft paper needs four.
@@ -52,6 +53,9 @@ pub struct Reached {
     pub read_after_write: bool,
     /// True if an operation succeeded that began after a second node had become leader.
     pub served_after_failover: bool,
+    /// True if an operation succeeded that began after a crash and, unless the path has no leader, under a second one.
+    /// Only then has anybody had to rely on what the crashed node remembers.
+    pub served_after_crash: bool,
 }
 
 impl Reached {
@@ -63,6 +67,7 @@ impl Reached {
             write: bits & WRITE != 0,
             read_after_write: bits & READ_AFTER_WRITE != 0,
             served_after_failover: bits & SERVED_AFTER_FAILOVER != 0,
+            served_after_crash: bits & SERVED_AFTER_CRASH != 0,
         }
     }
 
@@ -73,6 +78,7 @@ impl Reached {
         self.write |= other.write;
         self.read_after_write |= other.read_after_write;
         self.served_after_failover |= other.served_after_failover;
+        self.served_after_crash |= other.served_after_crash;
     }
 }
 
@@ -96,19 +102,29 @@ pub(super) struct Milestones {
     /// The clients whose operation began after a second node had become leader.
     after_failover: u64,
     has_served_after_failover: bool,
+    has_crashed: bool,
+    /// The clients whose operation began after a crash.
+    after_crash: u64,
+    has_served_after_crash: bool,
 }
 
 impl Milestones {
     /// Returns whether [`observe`](Self::observe) may change anything.
     pub(super) fn is_changed_by(&self, node: NodeId, leadership: Leadership) -> bool {
-        let Leadership { leads, term } = leadership;
-        leads && !self.leaders.contains(node)
+        let Leadership {
+            leads,
+            term,
+            crashes,
+        } = leadership;
+        crashes && !self.has_crashed
+            || leads && !self.leaders.contains(node)
             || term.is_some() && !self.terms.contains(&term)
             || self.first_leader == Some(node)
     }
 
     /// Notes a step of a node.
     pub(super) fn observe(&mut self, node: NodeId, leadership: Leadership) {
+        self.has_crashed |= leadership.crashes;
         if leadership.leads {
             self.leaders.insert(node);
         }
@@ -131,6 +147,9 @@ impl Milestones {
             if self.leaders.len() > 1 {
                 self.after_failover |= client;
             }
+            if self.has_crashed {
+                self.after_crash |= client;
+            }
 
             self.readers &= !client;
             if keys(event, &READS).any(|key| self.written.contains(&Some(key))) {
@@ -143,6 +162,12 @@ impl Milestones {
                 self.has_successor |= self.bypassing & client != 0;
                 insert(&mut self.written, key);
             }
+
+            let is_other_leader = match self.first_leader {
+                Some(_) => self.has_successor,
+                None => self.leaders.is_empty() || self.after_failover & client != 0,
+            };
+            self.has_served_after_crash |= is_other_leader && self.after_crash & client != 0;
         }
     }
 
@@ -154,13 +179,18 @@ impl Milestones {
         };
 
         let served = if has_served { SERVED_AFTER_FAILOVER } else { 0 };
+        let recovered = if self.has_served_after_crash {
+            SERVED_AFTER_CRASH
+        } else {
+            0
+        };
         let write = if self.written[0].is_some() { WRITE } else { 0 };
         let read = if self.has_read { READ_AFTER_WRITE } else { 0 };
         let terms = leaders.max(self.terms.iter().flatten().count() as u32);
 
         let leaders = 1 << (LEADERS_SHIFT + leaders).min(TERMS_SHIFT - 1);
         let terms = 1 << (TERMS_SHIFT + terms.min(TERMS_MAX as u32));
-        leaders | terms | write | read | served
+        leaders | terms | write | read | served | recovered
     }
 }
 
@@ -191,4 +221,49 @@ fn keys(event: &EventRecord, functions: &[&str]) -> impl Iterator<Item = u32> {
         .chain([(&*event.function, &event.key)])
         .filter(|(function, _)| functions.contains(function))
         .map(|(_, key)| fingerprint(key) as u32)
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_histories::Value;
+
+    use super::*;
+
+    /// Follows a path: a digit is the node that leads, `x` a crash, `(` an invocation and `)` its success.
+    fn serves_after_crash(path: &str) -> bool {
+        let mut milestones = Milestones::default();
+        for step in path.chars() {
+            let node = step.to_digit(10);
+            let leadership = Leadership {
+                leads: node.is_some(),
+                term: None,
+                crashes: step == 'x',
+            };
+            milestones.observe(NodeId::from_index(node.unwrap_or(0) as usize), leadership);
+
+            let kind = match step {
+                '(' => Kind::Invoke,
+                ')' => Kind::Ok,
+                _ => continue,
+            };
+            milestones.client_event(&EventRecord::new(
+                Process::Client(0),
+                kind,
+                "read",
+                Value::Nil,
+                Value::Nil,
+            ));
+        }
+        Reached::from_bits(milestones.bits()).served_after_crash
+    }
+
+    #[test]
+    fn a_crash_counts_once_another_leader_has_served_after_it() {
+        for path in ["0x1()", "01x()", "x()"] {
+            assert!(serves_after_crash(path), "{path}");
+        }
+        for path in ["0x()", "0x(1)", "01()x", "01(x)", "0x1(", "()"] {
+            assert!(!serves_after_crash(path), "{path}");
+        }
+    }
 }

@@ -90,7 +90,7 @@ pub(super) struct Search {
     /// Why a clients' history could not be judged.
     pub(super) misfit: OnceLock<String>,
     /// Set to end the search: from then on, no state has further actions.
-    pub(super) stopped: AtomicBool,
+    pub(super) stopped: Arc<AtomicBool>,
     /// The number of states whose actions were listed.
     pub(super) visited: AtomicU64,
     /// The number of states at the limit of depth, which were not continued.

@@ -1,7 +1,7 @@
 //! A cluster and its checkers as values: before a search begins, where liveness is checked, and in the browser.
 
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
-use tribunal_histories::{EventRecord, Observation};
+use tribunal_histories::{Cause, EventRecord, Observation};
 use tribunal_protocols::cluster::{Cluster, Observer};
 
 use super::leadership::{Leadership, highest_term};
@@ -35,6 +35,7 @@ impl Observer for CheckerState {
         let events = observation.logs.protocol_events(observation.node);
         let mut leadership = Leadership::default();
         leadership.observe(&observation.view, events);
+        leadership.crashes = observation.cause == Cause::Crash;
         self.milestones.observe(observation.node, leadership);
         self.term = self.term.max(highest_term(events));
 

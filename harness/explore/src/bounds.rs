@@ -1,7 +1,6 @@
 //! Parses the bounds and reductions of a search.
 
 use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Reductions, Timeouts};
-use tribunal_simulator::explore::ExploreRequest;
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
 pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
@@ -109,39 +108,6 @@ pub(crate) fn reductions(text: &str) -> Result<Reductions, String> {
         *reduction = !without;
     }
     Ok(chosen)
-}
-
-/// Describes the reductions of a search.
-pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) -> String {
-    let Reductions {
-        nodes,
-        absorb,
-        moot,
-        inert,
-        history,
-        ..
-    } = request.reductions;
-
-    let once = request.budget.duplicates == 0 && request.budget.resends == 0;
-    let names = format!("node symmetry ({renamings} permutations per state)");
-    let mut parts = vec![
-        (nodes && renamings > 1, names.as_str()),
-        (
-            absorb && once,
-            "no delay for requests, replies and messages to self",
-        ),
-        (absorb && !once, "no delay for messages to self"),
-        (moot, "packets without effect are skipped"),
-        (inert, "counters are compared by rank"),
-        (history, "concurrent client events are unordered"),
-    ];
-    parts.retain(|(is_on, _)| *is_on);
-    let parts: Vec<_> = parts.iter().map(|(_, what)| *what).collect();
-    if parts.is_empty() {
-        "none".to_owned()
-    } else {
-        parts.join("; ")
-    }
 }
 
 #[cfg(test)]

@@ -41,20 +41,20 @@ pub fn is_exploration(entry: &Regression) -> bool {
 
 impl KeptSearch {
     /// Returns the user's own search or, given the flags of some bounds, the search within those.
-    pub(super) fn new(args: &Options, invocation: &Invocation, bounds: Option<&str>) -> Self {
+    pub(super) fn new(options: &Options, invocation: &Invocation, bounds: Option<&str>) -> Self {
         let mut command = invocation.command.clone();
         DROPPED_FLAGS
             .iter()
             .for_each(|flag| _ = command.remove(flag));
-        if args.seed != 0 {
-            command.push("seed", Some(args.seed.to_string()));
+        if options.seed != 0 {
+            command.push("seed", Some(options.seed.to_string()));
         }
-        for topic in &args.accept_untested {
+        for topic in &options.accept_untested {
             command.push("accept-untested", Some(topic.to_string()));
         }
 
         let Some(bounds) = bounds else {
-            if let Some(budget) = args.budget {
+            if let Some(budget) = options.budget {
                 command.push("budget", Some(format!("{}ms", budget.as_millis())));
             }
             return Self(command.words_for_entry());

@@ -4,15 +4,20 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 use tribunal_checkers::Limits;
+use tribunal_engine::conclude::Findings;
 use tribunal_engine::util::quantity::{counted, grouped};
+use tribunal_exploration::Cut;
 use tribunal_report::exit::{Exit, Failure, interrupted};
+use tribunal_report::progress::now;
 use tribunal_report::{Fact, Report};
 use tribunal_session::{Invocation, interrupt};
+use tribunal_simulator::claim::Subject;
+use tribunal_simulator::explore::why_incomplete;
 use tribunal_simulator::nearest::{SearchReport, shorten, shortest_within};
 use tribunal_simulator::shrink::Shrunk;
 
 use super::options::Options;
-use super::report::{Reporter, Violation, why_incomplete};
+use super::report::{Reporter, Violation};
 use crate::traces::{Replay, is_audit, protocol_of, read_trace};
 
 /// Returns the error for an argument of `--near` that is not the trace of a built-in protocol.
@@ -23,29 +28,34 @@ pub fn unsupported(argument: &Path) -> Failure {
     ))
 }
 
-pub(super) fn run(args: &Options, invocation: &Invocation, path: PathBuf) -> anyhow::Result<Exit> {
+pub(super) fn run(
+    options: &Options,
+    invocation: &Invocation,
+    path: PathBuf,
+) -> anyhow::Result<Exit> {
     let trace = Some(read_trace(&path)?)
         .filter(|trace| !is_audit(trace))
         .ok_or_else(|| unsupported(&path))?;
     Replay::of(&trace)?.require_failure(&path)?;
     interrupt::listen()?;
-    let mut reporter = Reporter::begin(args, invocation, &[path]);
+    let mut reporter = Reporter::begin(options, invocation, &[path]);
 
-    let mut watcher = args.watcher(args.time);
+    let (began, mut watcher) = (now(), options.watcher(options.time));
     let mut watch = |progress: &_| watcher.look(progress);
     let shrunk = shorten(
         protocol_of(&trace)?,
         &trace,
         Limits::default(),
-        args.max_states,
+        options.max_states,
         &interrupted,
         &mut watch,
     );
     let shrunk = shrunk.map_err(Failure::usage)?;
-    let seconds = watcher.finish().as_secs_f64();
+    watcher.finish();
+    let seconds = began.elapsed().as_secs_f64();
 
     let violations = [Violation::of_trace(&shrunk.trace, Vec::new())?];
-    let mut report = reporter.conclude(&violations, 0, Vec::new());
+    let mut report = reporter.report(&violations, &Findings::of_violation().decide(&[]));
     let from = counted(shrunk.from as u64, "step");
     let removed = grouped(shrunk.shrunk as u64);
     let sizes = format!(
@@ -57,6 +67,8 @@ pub(super) fn run(args: &Options, invocation: &Invocation, path: PathBuf) -> any
 
     let mut json = json(&shrunk);
     json["seconds"] = seconds.into();
+    json["answer"] = json!(report.status.answer());
+    json["headline"] = json!(report.headline);
     Ok(reporter.finish(report, &json))
 }
 
@@ -78,7 +90,7 @@ pub fn describe_searches(shrunk: &Shrunk, report: &mut Report<'_>) {
         .iter()
         .find_map(|search| search.cut.as_ref());
     let complete = shortest_within(&shrunk.searches).map(|scope| scope.text());
-    let result = match (cut.map(why_incomplete), complete) {
+    let result = match (cut.map(why_cut_short), complete) {
         (None, None) => {
             "none: convergence is only checked at the end, so a search would stop too early"
                 .to_owned()
@@ -103,7 +115,7 @@ fn describe_search(search: &SearchReport) -> String {
     let found = match (search.found, &search.cut) {
         (Some(steps), _) => format!("found {}", counted(steps as u64, "step")),
         (None, None) => "nothing shorter".to_owned(),
-        (None, Some(cut)) => why_incomplete(cut),
+        (None, Some(cut)) => why_cut_short(cut),
     };
     let states = counted(search.progress.distinct as u64, "state");
     format!(
@@ -111,4 +123,8 @@ fn describe_search(search: &SearchReport) -> String {
         search.scope.text(),
         search.depth
     )
+}
+
+fn why_cut_short(cut: &Cut) -> String {
+    why_incomplete(cut, Subject::Protocol(""))
 }

@@ -20,13 +20,12 @@ use tribunal_protocols::world::SyncMode;
 use tribunal_report::exit::Failure;
 use tribunal_session::options::values::{job_count, named};
 use tribunal_session::options::{LIMITS, MessageFormat, ReportOptions};
-use tribunal_simulator::explore::ExploreRequest;
+use tribunal_simulator::explore::{ExploreRequest, Watcher};
 use tribunal_simulator::names::planted_bugs;
 use tribunal_simulator::options::field;
 
 use super::bounds::{self, Grain};
 use super::long::LongSearch;
-use super::watch::Watcher;
 
 // What to search. A doc comment would replace the command's description.
 #[derive(Clone, Debug, clap::Args)]
@@ -91,7 +90,7 @@ pub struct Options {
     pub(super) fairness: Option<Assumption>,
 
     /// Also search around this many states that guided simulation, or random runs of a program, reach [default: 0 with
-    /// bounds; otherwise 100, or for a program a share of the time]
+    /// bounds; otherwise 100, or 12 for a program]
     #[arg(long, value_name = "N", conflicts_with_all = ["all_searches", "serve", "shard"])]
     #[arg(value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
     pub(super) deep_states: Option<usize>,
@@ -120,11 +119,10 @@ pub struct Options {
     #[command(flatten)]
     pub(super) bounds: Bounds,
 
-    /// Stop after this much wall time [default: 2m; 10m for each recommended search; for a program with open bounds 1m, or
-    /// 3m if it elects a leader]
+    /// Stop after this much wall time [default: 2m within your own bounds; otherwise 10m, for a protocol for each search]
     ///
-    /// Unless bounds, --search or --near select one search, the bounds of the recommended searches are widened step by
-    /// step until the time is over. A search with --checkpoint, --worker or --shard has no limit by default.
+    /// Without it, the recommended searches do a fixed amount of work. With it, their bounds grow until the time is over.
+    /// A search with --checkpoint, --worker or --shard has no limit by default.
     #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
     pub(super) budget: Option<Duration>,
 
@@ -254,7 +252,7 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "N", default_value = "2", value_parser = bounds::timeouts)]
     pub(super) timeouts: Timeouts,
 
-    /// Maximum node crashes. A program with open bounds that writes files also gets a search with one
+    /// Maximum node crashes. If a program writes files, its recommended searches and random runs have one
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) crashes: u8,
 

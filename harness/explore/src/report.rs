@@ -1,32 +1,32 @@
-//! The report of `tribunal explore`.
-//!
-//! Every kind of search ends in the same three steps. [`Reporter::conclude`] turns its violations and doubts into a
-//! verdict, the caller adds facts on what was searched, and [`Reporter::finish`] stores and prints the report.
+//! Stores and prints the report of `tribunal explore`, with its traces.
 
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tribunal_checkers::Answer;
-use tribunal_engine::conclude::{Doubt, Findings};
+use tribunal_engine::conclude::Decision;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::util::command;
-use tribunal_exploration::{Cut, Exploration};
 use tribunal_histories::Trace;
 use tribunal_report::claim::Claim;
-use tribunal_report::directory::kept;
+use tribunal_report::directory::{kept, write_json};
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
-use tribunal_report::{Fact, Report, json};
+use tribunal_report::{Fact, Report};
 use tribunal_session::Invocation;
 use tribunal_session::interrupt::unless_interrupted;
 use tribunal_session::invocation::CommandLine;
 use tribunal_session::outcome::Summary;
-use tribunal_session::publish::Publisher;
-use tribunal_simulator::explore::why_cut;
+use tribunal_session::publish::{Publisher, test_case};
+use tribunal_simulator::claim::Witness;
+use tribunal_simulator::explore::Conclusion;
+use tribunal_simulator::explore::plan::{Failed, Results};
 
-use super::kept::KeptSearch;
-use super::options::Options;
+use crate::json::Json;
+use crate::kept::KeptSearch;
+use crate::long::SHARD_FILE;
+use crate::options::Options;
 use crate::traces::Replay;
 
 /// The file in the run folder with the trace of the last counterexample, unless `--output` names another.
@@ -44,9 +44,16 @@ impl<'a> Violation<'a> {
         Ok(Self::InSearch(Box::new(Replay::of(trace)?), remarks))
     }
 
-    pub(super) fn of_search(explored: &'a Exploration) -> Result<Option<Self>, Failure> {
-        let replay = |trace| Self::of_trace(trace, explored.because.clone());
-        explored.counterexample.as_ref().map(replay).transpose()
+    /// Returns the violation that has ended a plan.
+    pub(super) fn of(results: &'a Results) -> Result<Option<Self>, Failure> {
+        match &results.failed {
+            None => Ok(None),
+            Some(Failed::Run(finding)) => Ok(Some(Self::InRun(finding, results.sample.runs))),
+            Some(Failed::Search(it) | Failed::Sample(it)) => {
+                let replay = |trace| Self::of_trace(trace, it.explored.because.clone());
+                it.explored.counterexample.as_ref().map(replay).transpose()
+            }
+        }
     }
 
     fn trace(&self) -> Option<&Trace> {
@@ -78,7 +85,7 @@ impl<'a> Violation<'a> {
 }
 
 pub(super) struct Reporter<'a> {
-    pub(super) args: &'a Options,
+    pub(super) options: &'a Options,
     pub(super) publisher: Publisher<'a>,
     /// The search that a regression test repeats. One near a trace cannot be kept.
     pub(super) kept: Option<KeptSearch>,
@@ -89,35 +96,33 @@ pub(super) struct Reporter<'a> {
 
 impl<'a> Reporter<'a> {
     /// Creates the run folder. `inputs` has the trace of `--near`.
-    pub(super) fn begin(args: &'a Options, invocation: &Invocation, inputs: &[PathBuf]) -> Self {
+    pub(super) fn begin(options: &'a Options, invocation: &Invocation, inputs: &[PathBuf]) -> Self {
         let name = if inputs.is_empty() {
-            &args.protocol
+            &options.protocol
         } else {
             "near"
         };
         Self {
-            args,
+            options,
             publisher: Publisher::begin(
-                &args.report,
+                &options.report,
                 &format!("explore-{name}"),
                 invocation,
                 inputs,
             ),
             kept: inputs
                 .is_empty()
-                .then(|| KeptSearch::new(args, invocation, None)),
+                .then(|| KeptSearch::new(options, invocation, None)),
             command: invocation.command.clone(),
             title: format!("explore.{name}"),
         }
     }
 
-    /// Returns a report with the verdict. Doubts count only if there is no violation. Each violation is stored in the
-    /// run folder, and the last one also in `--output`.
-    pub(super) fn conclude<'r>(
+    /// Returns a report with the verdict. Each violation is stored in the run folder, and the last one also in `--output`.
+    pub(super) fn report<'r>(
         &mut self,
         violations: &'r [Violation<'_>],
-        states: usize,
-        mut doubts: Vec<Doubt>,
+        decision: &Decision,
     ) -> Report<'r> {
         if let Some(last) = violations.last() {
             let mut failures: Vec<_> = violations.iter().map(|it| self.store(it)).collect();
@@ -129,17 +134,11 @@ impl<'a> Reporter<'a> {
             return report;
         }
 
-        if interrupted() && !doubts.iter().any(|it| matches!(it, Doubt::Incomplete(_))) {
-            doubts.push(Doubt::Incomplete("the search was interrupted".to_owned()));
-        }
-        let decision = Findings::of_checks(states)
-            .doubting(doubts)
-            .decide(&self.args.accept_untested);
-        self.publisher.conclusion = json::limits(&decision);
-        self.publisher.summary = Summary::of_decision(&decision);
+        self.publisher.conclusion = tribunal_report::json::limits(decision);
+        self.publisher.summary = Summary::of_decision(decision);
 
-        let mut report = Report::of_exploration(&self.title, &decision);
-        report.offer_to_accept(&decision);
+        let mut report = Report::of_exploration(&self.title, decision);
+        report.offer_to_accept(decision);
         if interrupted() {
             "no violation found so far".clone_into(&mut report.headline);
         }
@@ -156,7 +155,7 @@ impl<'a> Reporter<'a> {
     /// Writes a violation to `--output`, or to the run folder. Returns the files that were written.
     fn copy(&self, violation: &Violation<'_>) -> Vec<Fact> {
         let default = || Some(self.publisher.path()?.join(TRACE_FILE));
-        let output = self.args.output.clone().or_else(default);
+        let output = self.options.output.clone().or_else(default);
         output.map_or_else(Vec::new, |it| violation.copy_to(&it))
     }
 
@@ -186,44 +185,85 @@ impl<'a> Reporter<'a> {
         failure
     }
 
-    /// Stores the report, and prints it or its JSON.
-    pub(super) fn finish(mut self, mut report: Report<'_>, json: &Value) -> Exit {
-        let mut json = json.clone();
-        if json["answer"].is_null() {
-            json["answer"] = serde_json::json!(report.status.answer());
+    /// Stores the trace to a condition in the run folder, and links it. Returns its JSON.
+    fn store_witness(
+        &self,
+        number: usize,
+        (witness, flags): &(Witness, String),
+        report: &mut Report<'_>,
+    ) -> Value {
+        let Witness { name, trace, .. } = witness;
+        let file = self
+            .publisher
+            .path()
+            .map(|it| it.join(format!("sometimes-{number}.jsonl")));
+        let file = file.filter(|file| kept(write_trace(file, trace)).is_some());
+        if let Some(file) = &file {
+            report.add_link("replay", command::of_trace(file) + " -v");
         }
-        json["headline"] = report.headline.clone().into();
 
-        if report.claim != Claim::default() {
+        let file = file.as_ref().map(|it| it.to_string_lossy());
+        json!({"name": name, "steps": trace.end.steps, "bounds": flags, "trace": file})
+    }
+
+    /// Stores what a campaign needs of a plan, and its traces to conditions. Then [finishes](Self::finish).
+    pub(super) fn finish_plan(
+        mut self,
+        mut report: Report<'_>,
+        conclusion: &Conclusion<'_>,
+        mut json: Json<'_>,
+    ) -> anyhow::Result<Exit> {
+        let Conclusion { plan, results, .. } = conclusion;
+        if !plan.conditions.is_empty() {
+            let witnesses = (1..).zip(&results.witnesses);
+            json.sometimes =
+                Some(Vec::from_iter(witnesses.map(|(number, it)| {
+                    self.store_witness(number, it, &mut report)
+                })));
+        }
+
+        // A campaign repeats a shard that leaves no summary.
+        let mut shards = results.searches.iter().chain(results.main());
+        if let (Some(folder), Some(shard)) = (
+            self.publisher.path(),
+            shards.find_map(|it| it.explored.shard.as_ref()),
+        ) {
+            write_json(&folder.join(SHARD_FILE), shard)?;
+        }
+
+        let (stored, summary) = (&mut self.publisher.conclusion, &mut self.publisher.summary);
+        let claim = Some(report.claim.clone()).filter(|it| *it != Claim::default());
+        if claim.is_some() && self.options.long.shard.is_some() {
             // The claim of a shard holds only together with those of the others.
-            if self.args.long.shard.is_some() {
-                self.publisher.conclusion["shard_claim"] = serde_json::json!(report.claim);
-                self.publisher.summary.shard_claim = Some(report.claim.clone());
-                report.claim.mark_incomplete();
-            } else {
-                self.publisher.conclusion["claim"] = serde_json::json!(report.claim);
-                self.publisher.summary.claim = Some(report.claim.clone());
+            (stored["shard_claim"], summary.shard_claim) = (json!(claim), claim);
+            report.claim.mark_incomplete();
+        } else if claim.is_some() {
+            (stored["claim"], summary.claim) = (json!(claim), claim);
+            if let Some(main) = results
+                .main()
+                .filter(|_| report.status.answer() == Answer::Valid)
+            {
+                (stored["states"], summary.states) =
+                    (main.states().into(), Some(main.states() as u64));
             }
-            json["claim"] = serde_json::json!(report.claim);
         }
 
+        if plan.growth.is_some() && !results.sides.is_empty() && results.failed.is_none() {
+            self.publisher.runs = results.all().count() as u64;
+            self.publisher.cases = Some(vec![test_case(
+                &self.options.report,
+                &self.options.protocol,
+                &report,
+            )]);
+        }
+        let json = json.with(&report);
+        Ok(self.finish(report, &json))
+    }
+
+    /// Stores the report, and prints it or its JSON.
+    pub(super) fn finish(mut self, report: Report<'_>, json: &Value) -> Exit {
         self.publisher.json = Some(vec![json.to_string()]);
         let exit = unless_interrupted(report.status);
         self.publisher.finish(report, exit)
     }
-}
-
-/// Says why a search was not complete, and what to do about it.
-pub(super) fn why_incomplete(cut: &Cut) -> String {
-    let advice = match cut {
-        Cut::Stopped(why) => return why.clone(),
-        Cut::Unjudged => {
-            "; add a client that writes and reads (--client) or timers (--timeouts), and keep properties on"
-        }
-        Cut::Unanswered(_) => "; allow more timeouts (--timeouts) or retries (--resends)",
-        Cut::States => " (--max-states)",
-        Cut::Depth(_) => " (--max-depth)",
-        _ => "",
-    };
-    why_cut(cut) + advice
 }

@@ -1,12 +1,24 @@
 //! Explores a protocol, and turns a counterexample into a trace that can be replayed.
+//!
+//! | module | job |
+//! |---|---|
+//! | `plan` | chooses the searches of any subject, and runs them |
+//! | `in_process`, `deep` | a built-in protocol or an actor as the target of a plan, and its guided runs |
+//! | `watch` | progress, and the limits of time and memory |
+//! | `conclusion`, `facts` | the verdict on the results, and the lines of its report |
 
+mod conclusion;
 pub mod deep;
+mod facts;
+mod in_process;
 pub mod plan;
+mod watch;
+
+use std::cell::RefCell;
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
-use tribunal_engine::conclude::{Doubt, ledger};
+use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::LINEARIZABILITY;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{
@@ -18,6 +30,9 @@ use tribunal_protocols::Bugs;
 use tribunal_protocols::any::{AnyConfig, Implementation};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 
+pub use self::conclusion::{Conclusion, why_incomplete};
+pub use self::in_process::InProcess;
+pub use self::watch::Watcher;
 use crate::plan::with_fields;
 use crate::replay::{ReplayError, record, replay};
 use crate::runner::NoSteps;
@@ -46,6 +61,23 @@ pub struct ExploreRequest {
     pub strategy: Strategy,
     /// The number of threads that search.
     pub threads: usize,
+}
+
+impl Default for ExploreRequest {
+    fn default() -> Self {
+        Self {
+            nodes: 3,
+            bugs: Bugs::NONE,
+            set: Vec::new(),
+            sync: SyncMode::Immediate,
+            budget: Budget::default(),
+            reductions: Reductions::ALL,
+            properties: None,
+            limits: Limits::default(),
+            strategy: Strategy::BreadthFirst,
+            threads: 1,
+        }
+    }
 }
 
 /// A remark on counterexamples of clusters with leases.
@@ -139,23 +171,6 @@ pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
     Doubt::Unmet(Unmet::new(obligation, Cause::Explained(why)))
 }
 
-/// Lists the reasons why a search may have missed a violation. `describe` puts its cut into words.
-pub fn doubts(explored: &Exploration, describe: fn(&Cut) -> String) -> Vec<Doubt> {
-    let writes = explored
-        .reordered_writes
-        .map(|reordered| Limit::WritesNotReordered { reordered });
-    let histories = explored
-        .are_histories_undecided
-        .then_some(Limit::HistoriesUndecided);
-    let events = ledger::events::rows(explored.events.as_ref(), [], &Default::default());
-
-    let cut = explored.cut.as_ref();
-    let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(cut, describe(cut))));
-    doubts.extend(writes.into_iter().chain(histories).map(Doubt::from));
-    doubts.extend(Doubt::among(&events));
-    doubts
-}
-
 fn with_gaps(protocol: &dyn Implementation, mut found: Exploration) -> Exploration {
     found
         .silent
@@ -195,7 +210,7 @@ fn conclude(
     // A shrunk trace is not a path of the search any more, so it has no actions.
     if !shrinks {
         exploration.actions = Some(path.actions);
-    } else if let Ok(shorter) = shorter(setup.protocol, &trace, limits) {
+    } else if let Ok(shorter) = shorter(setup.protocol, &trace, limits, &|| false) {
         (trace, because) = shorter;
     }
 
@@ -242,10 +257,7 @@ pub fn why_cut(cut: &Cut) -> String {
         Cut::Misfit(why) => format!("the clients' history cannot be checked: {why}"),
         Cut::Unjudged => "no property was exercised".to_owned(),
         Cut::Unanswered(operations) => {
-            format!(
-                "no client ever got a response to `{}`",
-                operations.join("`, `")
-            )
+            format!("`{}` never succeeded", operations.join("`, `"))
         }
     }
 }
@@ -361,13 +373,38 @@ pub fn properties_of(
     Ok(rest)
 }
 
+/// Removes the steps that the counterexample of a search does not need. Even a path with the fewest actions has many,
+/// if an action is a whole exchange.
+fn reduce(
+    protocol: &'static dyn Implementation,
+    explored: &mut Exploration,
+    limits: tribunal_checkers::Limits,
+    watcher: &mut Watcher,
+) {
+    let watcher = RefCell::new(watcher);
+    let stop = || {
+        watcher
+            .borrow_mut()
+            .check("shrinking the counterexample")
+            .is_some()
+    };
+
+    if let Some(trace) = &mut explored.counterexample
+        && let Ok((shrunk, because)) = shorter(protocol, trace, limits, &stop)
+        && shrunk.end.steps < trace.end.steps
+    {
+        (*trace, explored.because, explored.actions) = (shrunk, because, None);
+    }
+}
+
 /// Shrinks a trace. Returns it with the explanation of its failure.
 fn shorter(
     protocol: &'static dyn Implementation,
     trace: &Trace,
     limits: tribunal_checkers::Limits,
+    stop: &dyn Fn() -> bool,
 ) -> Result<(Trace, Vec<String>), ReplayError> {
-    let shrunk = shrink(protocol, trace, limits, &|| false)?.trace;
+    let shrunk = shrink(protocol, trace, limits, stop)?.trace;
     let again = replay(protocol, &shrunk, limits, &mut |_| ())?;
     Ok((shrunk, again.verdict.sentences))
 }

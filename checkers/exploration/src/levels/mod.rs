@@ -130,7 +130,7 @@ pub(super) fn search(
     let signal = if options.has_checkpoints() {
         &shared.is_paused
     } else {
-        &search.stopped
+        &*search.stopped
     };
     let work = || shared.visit_all(&mut queue, threads.max(1));
     let (visited, mut cut) = watched(work, signal, &mut || watch(&shared.progress()));

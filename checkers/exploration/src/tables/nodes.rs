@@ -236,7 +236,10 @@ impl Nodes {
             sent: sent.into(),
             effects: effects.unwrap_or(0),
             probes: probe_bits(config.probes, &notes),
-            leadership,
+            leadership: Leadership {
+                crashes: moments.iter().any(|it| it.cause == Cause::Crash),
+                ..leadership
+            },
             ends_election: leadership != Leadership::default() && leadership != earlier,
             term: terms.max().unwrap_or(0),
             hits_goal: matches!(&config.goal, Some(Goal::Probe(probe)) if notes.contains(probe)),

@@ -5,6 +5,8 @@ mod report;
 mod silent;
 mod target;
 
+use std::net::SocketAddr;
+
 use tribunal_engine::util::command::quoted;
 use tribunal_exploration::{Atomicity, KINDS_MAX, Programs, Strategy};
 use tribunal_maelstrom::codec::WorkloadCodec;
@@ -16,14 +18,36 @@ use tribunal_report::pages::diagram;
 use tribunal_session::files::scratch::scratch_folder;
 use tribunal_session::invocation::shell_line;
 use tribunal_session::{Invocation, interrupt};
-use tribunal_simulator::explore::ExploreRequest;
-use tribunal_simulator::explore::plan::{Clients, Deepening, OpenBounds, Opening};
+use tribunal_simulator::explore::plan::{Attempt, Clients, Failed, OpenBounds, Opening, Plan};
+use tribunal_simulator::explore::{ExploreRequest, Watcher};
 
 use super::kept::KeptSearch;
 use super::report::Reporter;
-use crate::Listen;
 use crate::options::{Options, Setting, operations_of};
-use target::{Attempt, Program};
+use crate::{Listen, TIME_MAX};
+use silent::Reporting;
+use target::Program;
+
+/// The new executions that a series with weight 1 may have in each round, and the deep states that follow.
+const EXECUTIONS: [usize; 4] = [25, 50, 150, 375];
+const DEEP_STATES: [usize; 4] = [1, 2, 3, 6];
+
+/// With `--budget`, each later round is this many times as large.
+const GROWTH: usize = 2;
+
+/// Random runs would exceed the bounds that these settings give, so they need `--deep-states` then.
+const RESTRICTING: [Setting; 10] = [
+    Setting::Client,
+    Setting::Timeouts,
+    Setting::Asks,
+    Setting::Actors,
+    Setting::Terms,
+    Setting::Begin,
+    Setting::Delivery,
+    Setting::Contacts,
+    Setting::Strategy,
+    Setting::SilentStart,
+];
 
 /// The flags that only protocols have, and why.
 const PROTOCOL_FLAGS: [(&str, &str); 6] = [
@@ -50,23 +74,27 @@ const PROTOCOL_FLAGS: [(&str, &str); 6] = [
     ),
 ];
 
-pub(super) fn run(args: &Options, invocation: &Invocation, listen: Listen) -> anyhow::Result<Exit> {
-    check_flags(args)?;
-    let (config, codec) = config_of(args)?;
-    let mut open = open_bounds(args, codec.name)?;
+pub(super) fn run(
+    options: &Options,
+    invocation: &Invocation,
+    listen: Listen,
+) -> anyhow::Result<Exit> {
+    check_flags(options)?;
+    let (config, codec) = config_of(options)?;
+    let mut open = open_bounds(options, codec.name)?;
 
     let scratch = scratch_folder()?;
     let mut setup = WorldSetup::new(config, codec, scratch.path().join("nodes"));
-    setup.seed = args.seed;
-    if args.serve.is_none() {
+    setup.seed = options.seed;
+    if options.serve.is_none() {
         interrupt::listen()?;
     }
-    let may_crash = open.crashes && open.timeouts;
+    let may_crash = open.crashes && (open.timeouts || options.deep_states > Some(0));
     let explorer = Explorer::new(
         setup,
         &open.request,
         may_crash,
-        args.sometimes.clone(),
+        options.sometimes.clone(),
         interrupted,
     );
     let explorer = explorer.map_err(|error| {
@@ -77,42 +105,122 @@ pub(super) fn run(args: &Options, invocation: &Invocation, listen: Listen) -> an
         }
     })?;
 
-    if let Some(address) = args.serve {
-        open.request.budget.operations = open.clients.remove(0);
-        let (search, options, presenter) =
-            explorer.for_browser(&open.request, open.options, diagram::picture)?;
-        let (_, address) = listen(address, &args.program.command.join(" "))?;
-        tribunal_exploration::serve_with(search, &options, address, presenter)
-            .map_err(Failure::usage)?;
-        return Ok(Exit::Valid);
+    if let Some(address) = options.serve {
+        return serve(options, explorer, open, address, listen);
     }
 
-    let mut reporter = Reporter::begin(args, invocation, &[]);
-    open.options = args.options_with_storage(reporter.publisher.path())?;
-    let mut program = Program::new(args, codec.name, &open, explorer);
-    let opening = program.opening();
-    let mut results = Deepening::run(&mut program, &open, opening.as_ref())?;
+    let mut reporter = Reporter::begin(options, invocation, &[]);
+    open.options = options.options_with_storage(reporter.publisher.path())?;
+    let time = if open.are_any() {
+        TIME_MAX
+    } else {
+        options.time
+    };
+    let mut watcher = options.watcher(options.budget.unwrap_or(time));
+    let mut program = Program {
+        explorer,
+        request: open.request.clone(),
+        are_crashes_open: may_crash,
+        checks_convergence: Operations::of(codec.name).final_read.is_some(),
+        reporting: Reporting::among(open.request.nodes),
+        notes: Vec::new(),
+    };
 
-    if let Some(failed) = results
-        .failed()
-        .filter(|it| open.are_any() || it.notes.is_sample)
-    {
-        reporter.kept = Some(KeptSearch::new(
-            args,
-            invocation,
-            Some(&kept_flags(failed, &open.clients[0], opening.as_ref())),
-        ));
+    let (mut plan, clients) = (
+        plan_of(options, codec.name, open.clone()),
+        open.clients.remove(0),
+    );
+    let opening = opening(&mut program.explorer, &open, &plan, &mut watcher);
+    if let Some(open) = &mut plan.open {
+        open.opening.clone_from(&opening);
     }
-    for attempt in &mut results.searches {
-        if let Some(counterexample) = &mut attempt.explored.counterexample {
-            counterexample.header.command = Some(shell_line(&invocation.arguments[1..]));
+    let mut results = plan.run(&mut program, &mut watcher)?;
+
+    if let Some(failed) = &mut results.failed {
+        let flags = match failed {
+            Failed::Sample(run) => Some(flags_after(run, &clients, opening.as_ref())),
+            _ => failed
+                .attempt()
+                .filter(|_| plan.open.is_some())
+                .map(exact_flags),
+        };
+        reporter.kept = Some(KeptSearch::new(options, invocation, flags.as_deref()));
+
+        if let Failed::Search(it) | Failed::Sample(it) = failed
+            && let Some(trace) = &mut it.explored.counterexample
+        {
+            trace.header.command = Some(shell_line(&invocation.arguments[1..]));
         }
     }
-    report::finish(reporter, codec.name, &mut program, &results)
+    report::finish(reporter, codec.name, &program, &plan, &results)
+}
+
+/// Shows the states of the smallest clients to a browser, until the process ends.
+fn serve(
+    options: &Options,
+    explorer: Explorer,
+    mut open: OpenBounds,
+    address: SocketAddr,
+    listen: Listen,
+) -> anyhow::Result<Exit> {
+    open.request.budget.operations = open.clients.remove(0);
+    let (search, search_options, presenter) =
+        explorer.for_browser(&open.request, open.options, diagram::picture)?;
+
+    let (_, address) = listen(address, &options.program.command.join(" "))?;
+    tribunal_exploration::serve_with(search, &search_options, address, presenter)
+        .map_err(Failure::usage)?;
+    Ok(Exit::Valid)
+}
+
+fn plan_of(options: &Options, workload: &str, open: OpenBounds) -> Plan {
+    let mut plan = Plan::of(open);
+    plan.conditions.clone_from(&options.sometimes);
+    plan.growth = options
+        .budget
+        .filter(|_| plan.open.is_some())
+        .map(|_| GROWTH);
+
+    let has_runs = !Operations::of(workload).templates.is_empty();
+    match options.deep_states.filter(|_| has_runs) {
+        Some(count) => plan.require_deep_states(count),
+        None if has_runs
+            && plan.open.is_some()
+            && RESTRICTING.iter().all(|it| options.is_open(*it)) =>
+        {
+            (plan.deep_states, plan.needs_deep_states) = (DEEP_STATES.into(), false);
+        }
+        None => {}
+    }
+    plan
+}
+
+/// Finds out how the program completes its first write, which random runs need too. Returns that if the searches may
+/// begin there.
+fn opening(
+    explorer: &mut Explorer,
+    open: &OpenBounds,
+    plan: &Plan,
+    watcher: &mut Watcher,
+) -> Option<Opening> {
+    let starts_open = open.timeouts && open.request.budget.begin.is_empty();
+    if !starts_open && plan.deep_states.iter().all(|count| *count == 0) {
+        return None;
+    }
+
+    let opening = explorer.find_opening(
+        &open.request,
+        &mut target::watch(watcher, "trying a first write"),
+    );
+    opening.filter(|_| starts_open).map(|it| Opening {
+        election: it.leader().map(|leader| (leader, it.election())),
+        election_timeouts: it.election_timeouts,
+        operation_timeouts: it.operation_timeouts,
+    })
 }
 
 /// Lists the flags that do not apply to a program or to its workload, each with the reason.
-pub(super) fn unused_flags(args: &Options) -> Vec<(&'static str, String)> {
+pub(super) fn unused_flags(options: &Options) -> Vec<(&'static str, String)> {
     let mut unused = Vec::new();
     for (flags, why) in PROTOCOL_FLAGS {
         let with_reason = |flag| {
@@ -124,7 +232,7 @@ pub(super) fn unused_flags(args: &Options) -> Vec<(&'static str, String)> {
         unused.extend(flags.split(' ').map(with_reason));
     }
 
-    let workload = args.program.workload.as_deref().unwrap_or_default();
+    let workload = options.program.workload.as_deref().unwrap_or_default();
     if let Ok(codec) = WorkloadCodec::find(workload) {
         let flags = [
             (
@@ -145,13 +253,9 @@ pub(super) fn unused_flags(args: &Options) -> Vec<(&'static str, String)> {
     unused
 }
 
-/// Returns the bounds that a regression test searches. After the steps of a random run, the program must still serve a
+/// Returns the bounds that a regression test searches after the steps of a random run. The program must still serve a
 /// client, or else one that has stopped working would pass.
-fn kept_flags(attempt: &Attempt, clients: &Clients, opening: Option<&Opening>) -> String {
-    if !attempt.notes.is_sample {
-        return exact_flags(attempt);
-    }
-
+fn flags_after(attempt: &Attempt, clients: &Clients, opening: Option<&Opening>) -> String {
     let budget = attempt.budget();
     let steps = budget
         .begin
@@ -198,8 +302,8 @@ fn exact_flags(attempt: &Attempt) -> String {
 }
 
 /// Returns the user's search, and the bounds that are left to choose.
-fn open_bounds(args: &Options, workload: &str) -> Result<OpenBounds, Failure> {
-    let request = request_of(args)?;
+fn open_bounds(options: &Options, workload: &str) -> Result<OpenBounds, Failure> {
+    let request = request_of(options)?;
     let operations = Operations::of(workload);
     let parse =
         |clients: &[&str]| -> Clients { clients.iter().map(|it| operations_of(it)).collect() };
@@ -222,20 +326,23 @@ fn open_bounds(args: &Options, workload: &str) -> Result<OpenBounds, Failure> {
 
     Ok(OpenBounds {
         request,
-        options: args.options()?,
+        options: options.options()?,
         clients,
         clients_of_turns,
-        breaks: args.bounds.breaks,
-        timeouts: args.is_open(Setting::Timeouts) && !is_walk,
-        grain: args.is_open(Setting::Grain),
-        crashes: args.is_open(Setting::Crashes),
+        breaks: options.bounds.breaks,
+        timeouts: options.is_open(Setting::Timeouts) && !is_walk,
+        grain: options.is_open(Setting::Grain),
+        crashes: options.is_open(Setting::Crashes),
         waits: true,
         single: None,
+        opening: None,
+        allowances: EXECUTIONS.into(),
+        is_weighted: true,
     })
 }
 
-fn request_of(args: &Options) -> Result<ExploreRequest, Failure> {
-    let mut request = args.request_with(Bugs::NONE)?;
+fn request_of(options: &Options) -> Result<ExploreRequest, Failure> {
+    let mut request = options.request_with(Bugs::NONE)?;
     // A profile may set these for protocols.
     request.budget.resends = 0;
     request.budget.crash_within_steps = false;
@@ -254,20 +361,20 @@ fn request_of(args: &Options) -> Result<ExploreRequest, Failure> {
     Ok(request)
 }
 
-fn check_flags(args: &Options) -> Result<(), Failure> {
+fn check_flags(options: &Options) -> Result<(), Failure> {
     if matches!(
-        args.bounds.grain.atomicity,
+        options.bounds.grain.atomicity,
         Atomicity::Elections | Atomicity::Rounds
     ) {
         return Err(Failure::usage(
             "the elections of a Maelstrom program are not known; use `--grain packets`, `answers`, `exchanges` or `turns`",
         ));
     }
-    args.check_breaks()
+    options.check_breaks()
 }
 
-fn config_of(args: &Options) -> Result<(Config, &'static WorkloadCodec), Failure> {
-    let program = &args.program;
+fn config_of(options: &Options) -> Result<(Config, &'static WorkloadCodec), Failure> {
+    let program = &options.program;
     let Some(workload) = program
         .workload
         .as_ref()
@@ -283,7 +390,7 @@ fn config_of(args: &Options) -> Result<(Config, &'static WorkloadCodec), Failure
     let config = Config {
         command: program.command.clone(),
         workload: codec.name.to_owned(),
-        nodes: args.bounds.nodes.into(),
+        nodes: options.bounds.nodes.into(),
         concurrency: 1,
         topology: program.topology.unwrap_or(Topology::Grid),
         from_zero: true,

@@ -8,37 +8,48 @@ use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::obligation::{Cause, Need, Obligation, Unmet};
 use tribunal_exploration::{Asked, Budget, Cut};
 use tribunal_histories::NodeId;
-use tribunal_maelstrom::explore::{Explorer, Operations, Statistics, Unavailable, named_timers};
+use tribunal_maelstrom::explore::{Explorer, Operations, Unavailable, named_timers};
 use tribunal_report::exit::{Failure, interrupted};
 use tribunal_simulator::claim::{Witness, reached};
 use tribunal_simulator::explore;
+use tribunal_simulator::explore::plan::Results;
 
-use super::target::{Attempt, Program, Results, Sample};
+use super::target::Program;
 use crate::options::Options;
-use crate::report::why_incomplete;
 
-/// Returns the doubts about searches without a violation. This may execute the program.
-pub(super) fn doubts(
-    args: &Options,
+/// Adds the doubts that only a program has. This may execute it.
+pub(super) fn add_doubts(
+    options: &Options,
     workload: &str,
-    Program {
-        explorer, sample, ..
-    }: &Program<'_>,
+    program: &Program,
     results: &Results,
-) -> Result<Vec<Doubt>, Failure> {
-    let statistics = explorer.statistics();
-    let searches = &results.searches;
-    let mut doubts = Vec::from_iter(searches.iter().flat_map(|it| of_search(it, &statistics)));
-    doubts.dedup();
-    doubts.extend(of_command(args, results, sample));
+    doubts: &mut Vec<Doubt>,
+) -> Result<(), Failure> {
+    let (explorer, searches) = (&program.explorer, &results.searches);
+    let timers = explorer.statistics().timers;
+    let unknown =
+        named_timers(&program.request.budget.timeouts).filter(|name| !timers.contains(*name));
+    let why = |name| {
+        format!(
+            "no node had a timer `{name}`; a timer is named after the type of its first message"
+        )
+    };
+    doubts.splice(
+        ..0,
+        unknown
+            .map(why)
+            .map(Doubt::Incomplete)
+            .chain(program.reporting.doubt()),
+    );
+    doubts.extend(of_failover(results));
 
     // No waiver can make such a result pass.
     if doubts.iter().any(|it| matches!(it, Doubt::Incomplete(_))) {
-        return Ok(doubts);
+        return Ok(());
     }
 
-    let budget = args.budget();
-    let nodes = args.bounds.nodes.into();
+    let budget = options.budget();
+    let nodes = options.bounds.nodes.into();
     let mut operations = budget.operations.concat();
     if budget.operations.is_empty() {
         operations.extend(
@@ -51,7 +62,7 @@ pub(super) fn doubts(
 
     let unavailable = probe_nodes(explorer, &budget, nodes, &operations)?;
     if interrupted() {
-        return Ok(doubts);
+        return Ok(());
     }
 
     if searches.iter().all(|it| it.unanswered().is_empty()) {
@@ -63,72 +74,24 @@ pub(super) fn doubts(
             .map(|(how, nodes)| of_nodes(workload, *how, nodes)),
     );
     if !unavailable.contains_key(&Unavailable::SilentAfterRestart) {
-        doubts.extend(of_restarts(&budget, searches));
+        doubts.extend(of_restarts(&budget, program, results));
     }
-    doubts.extend(results.unused_bounds());
 
     let assertions = explorer.assertions();
     let missed = assertions.iter().filter(|it| it.is_missed());
     doubts.extend(missed.map(|it| Witness::never_held(&it.message)));
-    Ok(doubts)
+    Ok(())
 }
 
-/// Lists what the command as a whole has not done.
-fn of_command(args: &Options, results: &Results, sample: &Sample) -> Vec<Doubt> {
-    let mut doubts = Vec::new();
-    if results.searches.is_empty() {
-        doubts.push(Doubt::Incomplete(
-            "no search was completed; allow more time (--budget)".to_owned(),
-        ));
-    }
-
-    let done = sample.deep_states;
-    if let Some(wanted) = args.deep_states.filter(|wanted| done < *wanted as u64) {
-        doubts.push(Doubt::Incomplete(format!(
-            "only {done} of {wanted} deep states were searched (--budget)"
-        )));
-    }
-
-    // Fixed bounds may end with the second election, but random runs go on after it.
+/// Returns a doubt if the program never worked under a second leader. Fixed bounds may end with the second election, but
+/// random runs go on after it.
+fn of_failover(results: &Results) -> Option<Doubt> {
     let mut furthest = results.reached();
-    furthest.add(sample.reached);
-    if results.expects_failover || sample.reached.leaders > 1 {
-        doubts.extend(reached::no_failover(
-            furthest,
-            "allow more time (--budget), or give the steps to one (--begin)",
-        ));
-    }
-    doubts
-}
+    furthest.add(results.sample.reached);
 
-fn of_search(attempt: &Attempt, statistics: &Statistics) -> Vec<Doubt> {
-    let (budget, explored) = (attempt.budget(), &attempt.explored);
-    let mut doubts = Vec::new();
-    for name in named_timers(&budget.timeouts) {
-        if !statistics.timers.contains(name) {
-            doubts.push(Doubt::Incomplete(format!(
-                "no node had a timer `{name}`; a timer is named after the type of its first message"
-            )));
-        }
-    }
-    if budget.term.is_some() && explored.events.is_none() {
-        doubts.push(Doubt::Incomplete(
-            "--terms needs protocol events; print them, or use --timeouts".to_owned(),
-        ));
-    }
-
-    let cut = attempt.explored.cut.as_ref();
-    if cut.is_none() {
-        doubts.extend(reached::unread_write(budget, explored.reached));
-    }
-    doubts.extend(explore::doubts(explored, |cut| match cut {
-        Cut::Unanswered(operations) => format!(
-            "`{}` never succeeded; allow more timeouts (--timeouts), or choose operations that can",
-            operations.join("`, `")
-        ),
-        _ => why_incomplete(cut),
-    }));
-    doubts
+    let more = "allow more time (--budget), or give the steps to one (--begin)";
+    reached::no_failover(furthest, more)
+        .filter(|_| results.expects_failover || results.sample.reached.leaders > 1)
 }
 
 /// Returns a doubt for the operations that succeeded nowhere, or else for those at which a series got stuck.
@@ -219,8 +182,8 @@ fn of_nodes(workload: &str, how: Unavailable, nodes: &[NodeId]) -> Doubt {
 }
 
 /// Returns a doubt if the crashes of the searches have tested no recovery.
-fn of_restarts(budget: &Budget, searches: &[Attempt]) -> Option<Doubt> {
-    let has_rejoined = searches.iter().any(|it| it.notes.has_rejoined);
+fn of_restarts(budget: &Budget, program: &Program, results: &Results) -> Option<Doubt> {
+    let has_rejoined = results.all().any(|it| program.notes(it).has_rejoined);
     (has_restarts(budget) && !has_rejoined).then(|| {
         let why = "no node took part in a search after its restart; check its recovery, or allow more timeouts (--timeouts)";
         let obligation = Obligation::AfterRestart { any_of: vec!["operation".to_owned()] };

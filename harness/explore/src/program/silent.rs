@@ -5,57 +5,58 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_engine::conclude::Doubt;
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
+use tribunal_exploration::Exploration;
+use tribunal_simulator::explore::plan::Attempt;
 
-use super::target::Attempt;
-
-/// The events of searches in which some nodes printed none.
-pub(super) struct SilentNodes<'a> {
-    coverage: &'a EventCoverage,
-    reporting: usize,
+/// The nodes that have printed events so far.
+pub(super) struct Reporting {
+    names: BTreeSet<String>,
     nodes: usize,
 }
 
-impl<'a> SilentNodes<'a> {
-    /// Returns `None` if all nodes have printed an event, or none has.
-    pub(super) fn of(nodes: usize, searches: &'a [Attempt]) -> Option<Self> {
-        let mut coverages = searches.iter().filter_map(|it| it.explored.events.as_ref());
-        let names = coverages.clone().flat_map(|it| it.reporting.keys());
-        let reporting = BTreeSet::from_iter(names).len();
-
-        (1..nodes).contains(&reporting).then_some(Self {
-            coverage: coverages.next()?,
-            reporting,
+impl Reporting {
+    pub(super) fn among(nodes: usize) -> Self {
+        Self {
+            names: BTreeSet::new(),
             nodes,
-        })
+        }
     }
 
-    /// Returns the reason why the searches cannot pass.
-    pub(super) fn doubt(&self) -> Doubt {
-        Doubt::Unmet(Unmet::new(
-            Obligation::Events,
-            Cause::Explained(self.describe()),
+    pub(super) fn add(&mut self, explored: &Exploration) {
+        let names = explored.events.iter().flat_map(|it| it.reporting.keys());
+        self.names.extend(names.map(ToString::to_string));
+    }
+
+    /// Returns the reason why the searches cannot pass, if some nodes are silent.
+    pub(super) fn doubt(&self) -> Option<Doubt> {
+        let cause = Cause::Explained(self.describe()?);
+        Some(Doubt::Unmet(Unmet::new(Obligation::Events, cause)))
+    }
+
+    /// Returns why a violation proves nothing, if the missing events alone would cause it.
+    pub(super) fn explains(&self, attempt: &Attempt) -> Option<String> {
+        let violated = attempt.violated()?;
+        let mut rules = attempt
+            .explored
+            .events
+            .as_ref()?
+            .rules()
+            .map(|(rule, _)| rule);
+        let rule = rules.find(|rule| rule.needs_clock && rule.property.id == violated)?;
+        Some(format!(
+            "{} cannot be judged, because {}",
+            rule.property.name,
+            self.describe()?
         ))
     }
 
-    /// Returns a doubt if the missing events alone would violate this property. It cannot be waived, because the search
-    /// has ended there.
-    pub(super) fn explains(&self, violated: &str) -> Option<Doubt> {
-        let mut rules = self.coverage.rules().map(|(rule, _)| rule);
-        let rule = rules.find(|rule| rule.needs_clock && rule.property.id == violated)?;
-        Some(Doubt::Incomplete(format!(
-            "{} cannot be judged, because {}",
-            rule.property.name,
-            self.describe()
-        )))
-    }
-
-    fn describe(&self) -> String {
-        format!(
-            "only {} of {} nodes printed events; let every node report them, and `configuration` at its start",
-            self.reporting, self.nodes
-        )
+    /// Returns `None` if all nodes have printed an event, or none has.
+    fn describe(&self) -> Option<String> {
+        let (reporting, nodes) = (self.names.len(), self.nodes);
+        (1..nodes).contains(&reporting).then(|| {
+            format!("only {reporting} of {nodes} nodes printed events; let every node report them, and `configuration` at its start")
+        })
     }
 }

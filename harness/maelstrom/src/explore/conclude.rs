@@ -1,7 +1,9 @@
 //! Confirms the violation that a search has found, or checks the merges on which a complete one relies.
 
+use std::cell::RefCell;
+
 use tribunal_engine::subject::shrinking;
-use tribunal_exploration::{Cut, SearchPath};
+use tribunal_exploration::{Cut, Progress, SearchPath};
 use tribunal_histories::Trace;
 use tribunal_simulator::explore::gap;
 
@@ -10,7 +12,7 @@ use super::table::Table;
 use super::{Excuse, Explorer, Searched, Watch, confirm, timing};
 use crate::shrink::shrink;
 
-/// The limit on attempts to shrink a counterexample. `tribunal shrink` can continue.
+/// The attempts to shrink a counterexample that are made even after the time limit, or if it may prove no bug.
 const SHRINK_ATTEMPTS: usize = 100;
 
 /// The most counterexamples that need clock drift and are shrunk. The drift may only be in steps that the failure does not need.
@@ -27,7 +29,7 @@ impl Explorer {
         let found = &mut searched.explored;
         if let Some(path) = found.path.take() {
             if let Some(trace) = confirm::confirm(self.setup.clone(), &path.steps, table) {
-                let (trace, excuse) = self.examine(trace, &path)?;
+                let (trace, excuse) = self.examine(trace, &path, watch)?;
                 searched.has_excused |= excuse.is_some();
                 match excuse {
                     Some(excuse) => _ = self.doubtful.get_or_insert((trace, excuse)),
@@ -65,6 +67,7 @@ impl Explorer {
         &mut self,
         trace: Trace,
         path: &SearchPath,
+        watch: &mut Watch<'_>,
     ) -> anyhow::Result<(Trace, Option<Excuse>)> {
         let final_read = Operations::of(self.setup.codec.name)
             .final_read
@@ -80,9 +83,16 @@ impl Explorer {
             return Ok((trace, Some(Excuse::ClockDrift)));
         }
 
-        let stop = || (self.interrupted)();
+        let watch = RefCell::new((watch, 0));
+        let stop = || {
+            let (watch, attempts) = &mut *watch.borrow_mut();
+            *attempts += 1;
+            std::thread::current().unpark();
+            let is_over = watch(&Progress::default(), self.executions()).is_some() || needs_drift;
+            (self.interrupted)() || is_over && *attempts > SHRINK_ATTEMPTS
+        };
         let budget = shrinking::Budget {
-            attempts_max: SHRINK_ATTEMPTS,
+            work_max: u64::MAX,
             ..shrinking::Budget::until(&stop)
         };
         let shrunk = shrink(&trace, self.setup.folder.clone(), budget)?.trace;

@@ -41,8 +41,7 @@ pub(super) struct Known {
     pub(super) timers: BTreeSet<String>,
     /// The reason why no search of this program can be trusted.
     pub(super) halt: Option<Halt>,
-    /// Two histories that print the same state, and behave differently. Searches go on without such merges, so they can
-    /// still find a violation.
+    /// Two histories that print the same state, and behave differently. Searches go on without such merges.
     pub(super) incomplete_state: Option<Halt>,
 }
 

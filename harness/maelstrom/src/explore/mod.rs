@@ -36,7 +36,7 @@ use std::sync::atomic::Ordering;
 use tribunal_audit::world::snapshots;
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_exploration::{
-    Atomicity, Budget, Exploration, Programs, Progress, SearchConfig, SearchOptions, Strategy,
+    Atomicity, Budget, Cut, Exploration, Programs, Progress, SearchConfig, SearchOptions, Strategy,
     Timeouts, explore_with,
 };
 use tribunal_histories::{NodeId, Trace};
@@ -85,6 +85,8 @@ pub struct Explorer {
     /// The first counterexample that proves no bug, and the number of those that were shrunk.
     doubtful: Option<(Trace, Excuse)>,
     shrunk: usize,
+    /// The number of executions at which the current search must end.
+    executions_max: u64,
     interrupted: fn() -> bool,
 }
 
@@ -99,8 +101,6 @@ pub struct Searched {
 
 /// The facts about a search that only programs have.
 pub struct Notes {
-    /// True if it begins with a random run.
-    pub is_sample: bool,
     /// The conditions that some step has met.
     pub met: BTreeSet<String>,
     /// True if it has dropped a message to end a forwarding loop.
@@ -192,6 +192,7 @@ impl Explorer {
             opening: None,
             doubtful: None,
             shrunk: 0,
+            executions_max: u64::MAX,
             interrupted,
         })
     }
@@ -202,15 +203,18 @@ impl Explorer {
 
     /// Returns why no search of this program can pass.
     pub fn halt(&self) -> Option<Halt> {
-        if (self.interrupted)() {
-            None
-        } else {
-            let known = self.executions.known();
-            known
-                .halt
-                .clone()
-                .or_else(|| known.incomplete_state.clone())
-        }
+        let halt = self.executions.known().halt.clone();
+        halt.filter(|_| !(self.interrupted)())
+    }
+
+    /// Returns two histories that print the same state and behave differently, if there are any.
+    pub fn incomplete_state(&self) -> Option<Halt> {
+        self.executions.known().incomplete_state.clone()
+    }
+
+    /// Returns the number of executions so far.
+    pub fn executions(&self) -> u64 {
+        self.executions.known().executions
     }
 
     fn has_halted(&self) -> bool {
@@ -297,11 +301,12 @@ impl Explorer {
         Ok(Probe::start(&Arc::new(shared), &requests).check(node, restarts))
     }
 
-    /// Makes a random run, and perhaps searches around its end. Returns the search that repeats it.
+    /// Makes a random run with at most this many restarts, and perhaps searches around its end. Returns the search that
+    /// repeats it.
     pub fn sample(
         &mut self,
         request: &ExploreRequest,
-        number: u64,
+        (number, restarts): (u64, u8),
         searches_around: bool,
         watch: &mut Watch<'_>,
     ) -> anyhow::Result<(ExploreRequest, Searched)> {
@@ -314,10 +319,7 @@ impl Explorer {
             operations: Operations::of(self.setup.codec.name),
             seed: self.setup.seed,
             may_reorder: !request.budget.in_order,
-            restarts: request
-                .budget
-                .crashes
-                .min(request.budget.restarts.unwrap_or(u8::MAX)),
+            restarts,
         };
         let templates = runs.operations.templates;
 
@@ -336,12 +338,25 @@ impl Explorer {
         let table = Table::new(&self.executions, rules);
         let mut searched = self.visit_states(&table, &run, &SearchOptions::default(), watch)?;
         self.conclude(&table, &mut searched, watch)?;
-        searched.notes.is_sample = true;
         Ok((run, searched))
     }
 
-    /// Makes a search. It begins again if it has assumed too much about the program, or passes over a counterexample.
+    /// Makes a search with at most about this many new executions. Its cut says `States` if it needs more.
     pub fn search(
+        &mut self,
+        request: &ExploreRequest,
+        options: &SearchOptions,
+        allowance: Option<u64>,
+        watch: &mut Watch<'_>,
+    ) -> anyhow::Result<Searched> {
+        self.executions_max = allowance.map_or(u64::MAX, |it| self.executions().saturating_add(it));
+        let searched = self.search_until_conclusive(request, options, watch);
+        self.executions_max = u64::MAX;
+        searched
+    }
+
+    /// Begins again whenever a search has assumed too much about the program, or passes over a counterexample.
+    fn search_until_conclusive(
         &mut self,
         request: &ExploreRequest,
         options: &SearchOptions,
@@ -372,6 +387,7 @@ impl Explorer {
         if has_crashes != self.table.has_crashes() {
             let new = || self.table.with_rules(|it| it.has_crashes = has_crashes);
             let other = self.other_table.take().unwrap_or_else(new);
+            other.refute_like(&self.table);
             self.other_table = Some(std::mem::replace(&mut self.table, other));
         }
 
@@ -408,14 +424,12 @@ impl Explorer {
         let (search, shared) = self.search_config(table, request)?;
         let mut options = options.clone();
         options.programs = Some(self.programs(&request.budget));
+        options.stop = Some(Arc::clone(&shared.stop));
 
-        let lacks_services = || shared.uses_services.load(Ordering::Relaxed) != self.uses_services;
         let result = explore_with(search, &options, &mut |progress| {
-            let is_void = self.has_halted() || table.next_rules().is_some() || lacks_services();
-            let executions = self.executions.known().executions;
-            watch(progress, executions).or(is_void.then(String::new))
+            watch(progress, self.executions())
         });
-        if lacks_services() {
+        if shared.lacks_services() {
             self.uses_services = true;
             return self.visit_states(table, request, &options, watch);
         }
@@ -425,6 +439,10 @@ impl Explorer {
             Some(Cause::Failure(why)) => Failure::unavailable(why),
             _ => Failure::usage("cannot take the steps of --begin: a node has no timer to fire, or the messages never end"),
         })?;
+        let is_stopped = matches!(explored.cut, Some(Cut::Stopped(_)));
+        if shared.is_abandoned.load(Ordering::Relaxed) && explored.path.is_none() && !is_stopped {
+            explored.cut = Some(Cut::States);
+        }
         // Convergence is checked by reads from every state.
         explored.reached.read_after_write |= explored.reached.write && explored.healed > 0;
 
@@ -432,7 +450,6 @@ impl Explorer {
             explored,
             has_excused: !options.excused.is_empty(),
             notes: Notes {
-                is_sample: false,
                 met: shared.conditions.met(),
                 has_cut_loop: shared.has_cut_loop.load(Ordering::Relaxed),
                 has_skipped_timers: shared.has_skipped_timers.load(Ordering::Relaxed),
@@ -514,6 +531,10 @@ impl Explorer {
             conditions: self.conditions.renewed(),
             has_rejoined: false.into(),
             has_skipped_timers: false.into(),
+            has_services: self.uses_services,
+            executions_max: self.executions_max,
+            stop: Arc::default(),
+            is_abandoned: false.into(),
         };
         Ok((budget, shared))
     }

@@ -53,6 +53,14 @@ pub(super) struct Shared {
     pub(super) may_wait: bool,
     /// Set once a message was dropped to end a forwarding loop.
     pub(super) has_cut_loop: AtomicBool,
+    /// True if the search has a node for the services.
+    pub(super) has_services: bool,
+    /// The number of executions at which the search must end.
+    pub(super) executions_max: u64,
+    /// Ends the search.
+    pub(super) stop: Arc<AtomicBool>,
+    /// Set once that was done. The search resets `stop`, and may then replay a path.
+    pub(super) is_abandoned: AtomicBool,
 }
 
 /// The functions, keys and values of the operations that have succeeded in any search or run.
@@ -247,6 +255,7 @@ impl Program {
         }
 
         self.follow_table(input, cx);
+        cx.config().shared().stop_if_due();
 
         for timer in &self.distant {
             cx.set_timer(*timer, TimerRange::exactly(0));
@@ -344,6 +353,20 @@ fn send(wire: Wire, cx: &mut Context<'_, Member>) -> bool {
 }
 
 impl Shared {
+    /// Returns whether the search has to begin again with a node for the services.
+    pub(super) fn lacks_services(&self) -> bool {
+        self.uses_services.load(Ordering::Relaxed) != self.has_services
+    }
+
+    /// Ends the search if its allowance is used up, or if it cannot go on. A thread that polls would end it after a
+    /// number of executions that depends on the machine.
+    fn stop_if_due(&self) {
+        let is_due = self.lacks_services() || self.table.is_spent(self.executions_max);
+        if is_due && !self.is_abandoned.swap(true, Ordering::Relaxed) {
+            self.stop.store(true, Ordering::Relaxed);
+        }
+    }
+
     fn call(&self, client: u32, sequence: u32) -> Option<&Call> {
         match self.calls.get(client as usize) {
             Some(calls) => calls.get(sequence.checked_sub(1)? as usize),

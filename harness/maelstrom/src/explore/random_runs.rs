@@ -19,7 +19,8 @@ const KINDS: u64 = 3;
 /// The hops after which those openings break off, in turn. A vote takes two, and four with a pre-vote.
 const OPENING_HOPS: [usize; 4] = [2, 4, 3, 1];
 
-/// If nodes may restart, each kind of update has a run that tests its durability. These follow the first contest.
+/// If nodes may restart, each kind of update has a run that tests its durability, and one more tests that of a follower.
+/// These follow the first contest.
 const FIRST_DURABILITY_RUN: u64 = KINDS;
 
 /// Other exchanges break off within two round trips.
@@ -55,11 +56,15 @@ impl RandomRuns {
         }
 
         let updates = &self.operations.templates[..self.operations.templates.len() - 1];
-        if self.restarts > 0
-            && let Some(index) = number.checked_sub(FIRST_DURABILITY_RUN)
-            && let Some(update) = updates.get(index as usize)
-        {
+        let index = number
+            .checked_sub(FIRST_DURABILITY_RUN)
+            .filter(|_| self.restarts > 0);
+        if let Some(update) = index.and_then(|it| updates.get(it as usize)) {
             run.durability(update);
+            return run.steps;
+        }
+        if index == Some(updates.len() as u64) && self.nodes.len() >= 3 {
+            run.durability_of_follower();
             return run.steps;
         }
 
@@ -117,6 +122,39 @@ impl Run<'_> {
         self.steps.extend(opening.election());
         let read = operations.templates[operations.templates.len() - 1];
         self.steps.extend(opening.invoke(opening.node, read));
+    }
+
+    /// Writes without one follower, and restarts another. The one that has missed the write then tries to lead without the
+    /// old leader, and after it the restarted one. Each is asked for the value.
+    fn durability_of_follower(&mut self) {
+        let RandomRuns {
+            opening,
+            nodes,
+            operations,
+            ..
+        } = self.settings;
+        let [leader, stale, restarted] =
+            [0, 1, 2].map(|it| nodes[(opening.node.index() + it) % nodes.len()]);
+        let read = operations.templates[operations.templates.len() - 1];
+
+        self.steps.extend(opening.election());
+        self.steps.push(format!("isolate {stale}"));
+        self.steps
+            .extend(opening.invoke(leader, &Operations::filled(operations.templates[0], 0, 1)));
+        self.restart(restarted);
+
+        self.steps
+            .extend(["heal".to_owned(), format!("isolate {leader}")]);
+        for candidate in [stale, restarted] {
+            self.steps.extend(fire(
+                candidate,
+                opening
+                    .election_timeouts
+                    .max(usize::from(opening.is_election)),
+            ));
+            self.steps.extend(opening.invoke(candidate, read));
+        }
+        self.steps.push("heal".to_owned());
     }
 
     /// Restarts a node, if the bounds still allow that.

@@ -8,7 +8,7 @@ use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::{Coverage, Extent};
 
 use super::search::{SearchSummary, Subject};
-use crate::explore::deep::DeepCoverage;
+use crate::explore::plan::Sample;
 
 /// The probes of built-in protocols that show a transfer of a snapshot.
 const SNAPSHOT_PROBES: [&str; 2] = [
@@ -28,8 +28,7 @@ const FIVE: usize = 5;
 
 /// A usual source of bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it")]
-pub enum Aspect {
+enum Aspect {
     Reordering,
     Loss,
     Duplicates,
@@ -41,7 +40,7 @@ pub enum Aspect {
 
 impl Aspect {
     /// Returns the row of this aspect if something has sampled it: `random runs`.
-    pub fn sampled(self, detail: &str) -> Coverage {
+    fn sampled(self, detail: &str) -> Coverage {
         self.row(Extent::Sampled, detail)
     }
 
@@ -79,6 +78,12 @@ impl SearchSummary<'_> {
         );
         if used.crashes > 0 && self.budget.restarts == Some(0) {
             crashes.detail += ", without a restart";
+        }
+        if used.crashes > 0 && !self.explored.reached.served_after_crash {
+            crashes = Aspect::Crashes.row(
+                Extent::Untested,
+                "no other leader served a client after one",
+            );
         }
 
         let mut rows = Vec::from(self.reordering_and_loss());
@@ -169,19 +174,18 @@ impl SearchSummary<'_> {
     }
 }
 
-/// Returns what the runs to deep states have sampled. They have all faults, and up to this many nodes.
-pub fn of_guided_runs(deep: &DeepCoverage, nodes: usize) -> Vec<Coverage> {
-    let least_nodes = [
-        (Aspect::Reordering, 2),
-        (Aspect::Loss, 2),
-        (Aspect::Crashes, 1),
-        (Aspect::FiveNodes, FIVE),
+/// Returns what random runs have sampled.
+pub fn of_sample(sample: &Sample) -> Vec<Coverage> {
+    let occurred = [
+        (Aspect::Reordering, sample.nodes > 1),
+        (Aspect::Loss, sample.nodes > 1),
+        (Aspect::Crashes, sample.reached.served_after_crash),
+        (Aspect::FiveNodes, sample.nodes >= FIVE),
     ];
-    least_nodes
+    let sampled = occurred
         .into_iter()
-        .filter(|(_, least)| deep.deep_states > 0 && nodes >= *least)
-        .map(|(aspect, _)| aspect.sampled("in simulated runs"))
-        .collect()
+        .filter(|(_, has_occurred)| *has_occurred && sample.deep_states > 0);
+    Vec::from_iter(sampled.map(|(aspect, _)| aspect.sampled("in random runs")))
 }
 
 fn needs(aspect: Aspect, flag: &str) -> Coverage {

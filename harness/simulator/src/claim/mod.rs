@@ -10,7 +10,7 @@ mod witness;
 
 use tribunal_report::claim::Claim;
 
-pub use coverage::{Aspect, of_guided_runs};
+pub use coverage::of_sample;
 pub use overview::{Overview, left_out};
 pub use search::{SearchSummary, Subject};
 pub use witness::Witness;

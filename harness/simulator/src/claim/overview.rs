@@ -33,8 +33,8 @@ pub struct Overview {
     pub claim: Claim,
     reached: Reached,
     words: Option<&'static FamilyWords>,
-    /// The usual name of the best-known property that was checked.
-    known_for: Option<&'static str>,
+    /// The best-known property that was checked: its name, and its usual one.
+    known_for: Option<(&'static str, &'static str)>,
     /// A line for each coarse grain of the listed searches.
     skipped: Vec<String>,
     /// The number of states of the largest search.
@@ -64,16 +64,18 @@ impl Overview {
     /// Adds what a search has checked and reached.
     pub fn add(&mut self, search: &SearchSummary<'_>) {
         let (properties, unchecked) = search.properties();
-        let is_checked = |id: &str| {
+        let checked = |id: &str| {
             let mut rules = search.explored.events.iter().flat_map(|it| it.rules());
             let of_events = rules.find(|(rule, _)| rule.property.id == id);
             let info = search
                 .property(id)
                 .or(of_events.map(|(rule, _)| rule.property));
-            info.is_some_and(|info| properties.iter().any(|it| it.name == info.name))
+            info.filter(|info| properties.iter().any(|it| it.name == info.name))
         };
-        let known = KNOWN_FOR.iter().find(|(id, _)| is_checked(id));
-        self.known_for = self.known_for.or(known.map(|(_, name)| *name));
+        let known = KNOWN_FOR
+            .iter()
+            .find_map(|(id, usual)| Some((checked(id)?.name, *usual)));
+        self.known_for = self.known_for.or(known);
 
         self.claim.add(Claim {
             properties,
@@ -85,6 +87,12 @@ impl Overview {
         if self.words.is_none() || search.explored.events.is_some() {
             self.words = Some(search.words());
         }
+    }
+
+    /// No longer lists a property as checked.
+    pub fn withdraw(&mut self, name: &str) {
+        self.claim.properties.retain(|it| it.name != name);
+        self.known_for.take_if(|(property, _)| *property == name);
     }
 
     /// Gives a report its claim and its first facts, and its headline if it is valid.
@@ -114,7 +122,9 @@ impl Overview {
 
     fn headline(&self) -> Option<String> {
         let properties = &self.claim.properties;
-        let first = self.known_for.unwrap_or(&properties.last()?.name);
+        let first = self
+            .known_for
+            .map_or(&*properties.last()?.name, |(_, usual)| usual);
         let held = match properties.len() - 1 {
             0 => format!("{first} holds"),
             1 => format!("{first} and 1 other property hold"),

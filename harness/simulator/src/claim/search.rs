@@ -24,6 +24,17 @@ pub enum Subject {
     Program,
 }
 
+impl Subject {
+    /// Names a setting by its flag: `--max-states`, or `.states(…)` in a test.
+    pub fn setting(self, flag: &str) -> String {
+        match (self, flag) {
+            (Self::Actor(_), "resends") => "`.retries(…)`".to_owned(),
+            (Self::Actor(_), _) => format!("`.{}(…)`", flag.trim_start_matches("max-")),
+            _ => format!("--{flag}"),
+        }
+    }
+}
+
 /// A search that has ended.
 #[derive(Clone, Copy, Debug)]
 pub struct SearchSummary<'a> {
@@ -111,7 +122,8 @@ impl<'a> SearchSummary<'a> {
         format!("n{}", first + index)
     }
 
-    pub(super) fn property(&self, id: &str) -> Option<&'static PropertyInfo> {
+    /// Returns a property of the cluster by its id.
+    pub fn property(&self, id: &str) -> Option<&'static PropertyInfo> {
         let (Subject::Protocol(name) | Subject::Actor(name)) = self.subject else {
             return None;
         };
@@ -141,7 +153,7 @@ impl<'a> SearchSummary<'a> {
     }
 
     /// Returns `--crashes 1`, or `.crashes(1)` in a test.
-    pub(super) fn flag(&self, name: &str, value: impl std::fmt::Display) -> String {
+    pub fn flag(&self, name: &str, value: impl std::fmt::Display) -> String {
         match (self.is_actor(), name) {
             (true, "resends") => format!(".retries({value})"),
             (true, _) => format!(".{name}({value})"),

@@ -25,7 +25,8 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Searches within the bounds of a request. Returns a doubt if the condition was not reached.
+    /// Searches within the bounds of a request. Returns `None` if the condition holds in no state, and a doubt if
+    /// the search has ended early.
     ///
     /// # Errors
     /// If the request is invalid.
@@ -35,7 +36,7 @@ impl Witness {
         mut options: SearchOptions,
         (name, goal): (&str, Goal),
         watch: &mut dyn FnMut(&Progress) -> Option<String>,
-    ) -> anyhow::Result<Result<Self, Doubt>> {
+    ) -> anyhow::Result<Option<Result<Self, Doubt>>> {
         // Only this order finds the nearest state first. Liveness would only cost time.
         request.strategy = Strategy::BreadthFirst;
         request.threads = 1;
@@ -48,16 +49,21 @@ impl Witness {
             let why = match (explored.violated, explored.cut) {
                 (Some(violated), _) => format!("a breadth-first search violates {violated} first"),
                 (_, None | Some(Cut::Unjudged | Cut::Unanswered(_))) => {
-                    return Ok(Err(Self::never_held(name)));
+                    return Ok(None);
                 }
                 (_, Some(cut)) => why_cut(&cut),
             };
             let why = format!("no trace to “{name}” was found: {why}");
-            return Ok(Err(Doubt::Incomplete(why)));
+            return Ok(Some(Err(Doubt::Incomplete(why))));
         };
 
         let (_, story) = story_of(protocol, &trace, Limits::default())?;
-        Ok(Ok(Self::of(name, trace, &story, request.budget.grain)))
+        Ok(Some(Ok(Self::of(
+            name,
+            trace,
+            &story,
+            request.budget.grain,
+        ))))
     }
 
     /// Describes the trace that a search of this grain has found.

@@ -3,13 +3,13 @@
 //! For example, in one of 1,200 runs a candidate gets a snapshot right after it has started an election. No other run has
 //! these two situations in a row. The run is repeated up to that step, and three small searches start there.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use serde::Serialize;
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::investigate::shrink::Budget;
@@ -19,7 +19,6 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep::{self, Run};
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
-use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_exploration::{Cut, DeepState, Exploration, Neighbourhood, Surroundings};
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::Step;
@@ -27,8 +26,8 @@ use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
 use tribunal_protocols::contract::Recorded;
 use tribunal_protocols::state_machine::Command;
-use tribunal_report::Fact;
 
+use super::plan::Sample;
 use super::{ExploreRequest, checking_only, conclude, properties_of};
 use crate::plan::Plan;
 use crate::run;
@@ -47,44 +46,14 @@ const EVENTS_MAX: u64 = 1_500;
 /// The fewest events between two deep states of a run.
 const EVENTS_BETWEEN: u64 = 20;
 
+/// The runs of a round go on until this many have failed. Removing steps from a long run often ends at hundreds that
+/// depend on each other, so the shortest runs are shrunk: at most so many, until one has so few steps.
+const FAILURES_MAX: usize = 32;
+const SHRUNK_MAX: usize = 8;
+const SHORT_STEPS: usize = 40;
+
 /// The timeout of a run. Ordinary runs take milliseconds.
 const RUN_LIMIT: Duration = Duration::from_secs(10);
-
-/// The limit on the steps of all candidates for a smaller failing run.
-const SHRINK_STEPS: u64 = 1_000_000;
-
-/// The coverage of the searches around deep states.
-#[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
-pub struct DeepCoverage {
-    /// The number of guided runs.
-    pub runs: u64,
-    /// The number of deep states.
-    pub deep_states: usize,
-    /// The most steps before one of them.
-    pub steps_max: usize,
-    /// The number of states in their neighbourhoods.
-    pub states: usize,
-    /// The least and the greatest number of actions up to which a neighbourhood was exhausted.
-    pub radius: Option<(usize, usize)>,
-}
-
-impl DeepCoverage {
-    /// Describes the coverage for a report.
-    pub fn fact(&self) -> Fact {
-        let runs = counted(self.runs, "guided run");
-        let text = match self.radius {
-            None => format!("none, after {runs}"),
-            Some((least, greatest)) => format!(
-                "{} from {runs}, up to {} deep; around each, every state within {least} to {greatest} actions ({} in all)",
-                grouped(self.deep_states as u64),
-                counted(self.steps_max as u64, "step"),
-                counted(self.states as u64, "state"),
-            ),
-        };
-        Fact::new("deep states", text)
-    }
-}
 
 /// The reason for an early end of the searches around deep states.
 #[derive(Debug)]
@@ -97,14 +66,14 @@ pub enum DeepEnd {
     Stopped(String),
 }
 
-/// Gets the coverage so far, and ends the searches by returning a reason. It must not wait.
-pub type DeepWatch<'a> = &'a mut dyn FnMut(&DeepCoverage) -> Option<String>;
+/// Gets the sample so far, and ends the searches by returning a reason. It must not wait.
+pub type DeepWatch<'a> = &'a mut dyn FnMut(&Sample) -> Option<String>;
 
 /// The searches around the deep states of a protocol.
 #[derive(Debug)]
 pub struct DeepSearch {
     protocol: &'static dyn Implementation,
-    request: ExploreRequest,
+    pub(super) request: ExploreRequest,
     plans: Vec<Plan>,
     /// False if a cluster need not answer after faults.
     checks_liveness: bool,
@@ -113,8 +82,8 @@ pub struct DeepSearch {
     next_seed: u64,
     /// The combinations of situations around which there was a search.
     searched: BTreeSet<u64>,
-    /// The coverage of all rounds.
-    pub coverage: DeepCoverage,
+    /// The runs and searches of all rounds.
+    pub sample: Sample,
 }
 
 /// A combination of situations that guided runs have reached.
@@ -201,7 +170,10 @@ impl DeepSearch {
             is_actor: false,
             next_seed: seed,
             searched: BTreeSet::new(),
-            coverage: DeepCoverage::default(),
+            sample: Sample {
+                nodes: usual.nodes,
+                ..Sample::default()
+            },
         })
     }
 
@@ -290,48 +262,84 @@ impl DeepSearch {
             ..sweep::Options::of(seeds, RUN_LIMIT)
         };
 
-        let (mut failing, mut stopped) = (None, None);
+        let (mut failing, mut stopped) = (Vec::new(), None);
         sweep::sweep(
             &subjects,
             &options,
             &AtomicBool::new(false),
             &mut |ended, _| {
-                self.coverage.runs += 1;
+                self.sample.runs += 1;
                 let fails = |run: &Outcomes| {
                     run.verdict.answer() == Answer::Invalid
                         && (self.checks_liveness || run.violated != LIVENESS)
                 };
-                failing = ended
-                    .outcomes
-                    .as_deref()
-                    .map_or(true, fails)
-                    .then_some(ended.run);
-                stopped = watch(&self.coverage);
+                match ended.outcomes.as_deref() {
+                    Ok(run) if !fails(run) => {}
+                    Ok(run) => failing.push((run.tally.events, ended.run, run.violated.clone())),
+                    Err(_) => failing.push((0, ended.run, String::new())),
+                }
 
-                if failing.is_some() || stopped.is_some() {
+                stopped = watch(&self.sample);
+                if failing.len() >= FAILURES_MAX || stopped.is_some() {
                     ControlFlow::Break(())
                 } else {
                     ControlFlow::Continue(())
                 }
             },
         );
-        let Some(Run { seed, plan }) = failing else {
-            return Ok(stopped.map(DeepEnd::Stopped));
-        };
 
+        if failing.is_empty() {
+            return Ok(stopped.map(DeepEnd::Stopped));
+        }
+
+        failing.sort();
+        let violated = failing[0].2.clone();
+        let alike = failing.into_iter().filter(|(.., other)| *other == violated);
+        let finding =
+            self.shortest_finding(&Vec::from_iter(alike.map(|(_, run, _)| run)), watch)?;
+        Ok(Some(DeepEnd::InRun(Box::new(finding))))
+    }
+
+    /// Shrinks some runs that fail in the same way, the shortest first, and returns the best result.
+    fn shortest_finding(&self, runs: &[Run], watch: DeepWatch<'_>) -> anyhow::Result<Finding> {
+        let steps = |it: &Finding| it.shrinking.as_ref().map(|shrinking| shrinking.to);
+        let mut best = self.investigate(runs[0], runs, watch)?;
+        for run in runs.iter().take(SHRUNK_MAX).skip(1) {
+            if steps(&best).is_none_or(|it| it <= SHORT_STEPS) || watch(&self.sample).is_some() {
+                break;
+            }
+
+            let other = self.investigate(*run, runs, watch)?;
+            if steps(&other).is_some() && steps(&other) < steps(&best) {
+                best = other;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Shrinks one of some runs that fail in the same way.
+    fn investigate(
+        &self,
+        Run { seed, plan }: Run,
+        all: &[Run],
+        watch: DeepWatch<'_>,
+    ) -> anyhow::Result<Finding> {
         // A node that has panicked does so again here, as it would in any search.
         let outcomes = self.plans[plan].run(seed, false, &|| false);
+        let watch = RefCell::new(watch);
+        let stop = || watch.borrow_mut()(&self.sample).is_some();
         let investigator = Investigator {
             effort: Effort::On,
             progress: &|_| {},
             budget: Budget {
-                work_max: SHRINK_STEPS,
-                ..Budget::until(&|| false)
+                work_max: u64::MAX,
+                ..Budget::until(&stop)
             },
             earlier: None,
         };
-        let finding = investigator.investigate(&self.plans[plan], outcomes, vec![seed])?;
-        Ok(Some(DeepEnd::InRun(Box::new(finding))))
+        let mut seeds = Vec::from_iter(all.iter().map(|it| it.seed));
+        seeds.sort_by_key(|other| *other != seed);
+        investigator.investigate(&self.plans[plan], outcomes, seeds)
     }
 
     /// Chooses the combinations that the fewest runs have reached, and of those the earliest. Returns them by run.
@@ -391,7 +399,6 @@ impl DeepSearch {
         let setup = checking_only(&properties, setup);
         let mut state = DeepState::new(setup.clone(), properties);
         let model = trace.header.model.as_deref().unwrap_or_default();
-        let mut steps = 0;
         for (line, text) in trace.lines.iter().enumerate() {
             let TraceLine::Step(name) = text else {
                 continue;
@@ -405,10 +412,9 @@ impl DeepSearch {
                     states: STATES,
                     compares_values: self.is_actor,
                 };
-                self.coverage.deep_states += 1;
-                self.coverage.steps_max = self.coverage.steps_max.max(steps);
+                self.sample.deep_states += 1;
                 let end = self.search_around(&state, &setup, &around)?;
-                if let Some(end) = end.or_else(|| watch(&self.coverage).map(DeepEnd::Stopped)) {
+                if let Some(end) = end.or_else(|| watch(&self.sample).map(DeepEnd::Stopped)) {
                     return Ok(Some(end));
                 }
             }
@@ -421,7 +427,6 @@ impl DeepSearch {
             if lines.peek().is_none() || !step.is_some_and(|step| state.take(step)) {
                 break;
             }
-            steps += 1;
         }
         Ok(None)
     }
@@ -454,7 +459,8 @@ impl DeepSearch {
             }
 
             let found = state.search(kind, &around)?;
-            self.count(&found);
+            self.sample.states += found.progress.distinct;
+            self.sample.reached.add(found.reached);
             let explored = conclude(setup, around.model, around.finally.as_deref(), found, true);
             if explored.counterexample.is_some() {
                 return Ok(Some(DeepEnd::InNeighbourhood(Box::new(explored))));
@@ -464,19 +470,6 @@ impl DeepSearch {
             }
         }
         Ok(None)
-    }
-
-    fn count(&mut self, found: &Exploration) {
-        self.coverage.states += found.progress.distinct;
-        let radius = found.progress.depth.saturating_sub(1);
-        // A search in which nodes never came to rest, or whose history cannot be checked, proves nothing.
-        let radius = if matches!(found.cut, None | Some(Cut::States)) {
-            radius
-        } else {
-            0
-        };
-        let (least, greatest) = self.coverage.radius.unwrap_or((radius, radius));
-        self.coverage.radius = Some((least.min(radius), greatest.max(radius)));
     }
 }
 

@@ -14,8 +14,8 @@ use tribunal_engine::util::machine::memory_or_auto;
 use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_engine::util::{command, log};
+use tribunal_explore::near;
 use tribunal_explore::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
-use tribunal_explore::{Watcher, near};
 use tribunal_histories::Trace;
 use tribunal_maelstrom as maelstrom;
 use tribunal_report::exit::{Exit, Failure, interrupted};
@@ -27,6 +27,7 @@ use tribunal_session::interrupt::{self, unless_interrupted};
 use tribunal_session::options::values::{OnOff, job_count};
 use tribunal_session::options::{LIMITS, ReportOptions};
 use tribunal_session::publish::{Publisher, show};
+use tribunal_simulator::explore::Watcher;
 use tribunal_simulator::nearest::shorten;
 use tribunal_simulator::shrink::{Shrunk, shrink};
 

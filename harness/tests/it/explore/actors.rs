@@ -78,7 +78,7 @@ fn a_search_can_begin_with_a_leader() {
             .clone()
             .run()
             .unwrap_err()
-            .contains("never completed")
+            .contains("never succeeded")
     );
     search.clone().begin("fire n1 Election").assert_valid();
 

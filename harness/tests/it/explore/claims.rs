@@ -45,8 +45,8 @@ fn coverage(command: &str) -> String {
 #[test]
 fn only_what_occurred_in_a_complete_search_is_exhausted() {
     for (flags, expected) in [
-        ("--nodes 2 --crashes 1", "eeueuuu"),
-        ("--crashes 1 --max-states 200", "ssusuuu"),
+        ("--nodes 2 --crashes 1", "eeuuuuu"),
+        ("--crashes 1 --max-states 200", "ssuuuuu"),
         ("--nodes 2 --duplicates 1 --delivery fifo", "sseuuuu"),
         ("--nodes 1", "uuuuuuu"),
         (
@@ -60,6 +60,31 @@ fn only_what_occurred_in_a_complete_search_is_exhausted() {
     ] {
         let search = format!("{ONE_TERM} --timeouts election=1 {flags}");
         assert_eq!(coverage(&search), expected, "{flags}");
+    }
+}
+
+#[test]
+fn crashes_are_tested_only_if_another_leader_has_served_a_client_after_one() {
+    let search = "explore raft --set pre_vote=false --client 'write x 1' --crashes 1 --grain turns --contacts 1 --breaks 0 --timeouts";
+    assert_eq!(coverage(&format!("{search} 1")), "ssuuuuu");
+    assert_eq!(coverage(&format!("{search} 2")), "ssueuuu");
+}
+
+#[test]
+fn a_counterexample_has_no_needless_step() {
+    for bug in ["raft --bugs RF1", "zab --bugs no-truncation"] {
+        let place = Place::new();
+        let json = place
+            .run(&format!("explore {bug} --message-format json"))
+            .with(1)
+            .json();
+        let steps = json[0]["steps"].as_u64().unwrap();
+
+        assert!(steps <= 60, "{bug}: {steps}");
+        place
+            .run("shrink --search off")
+            .with(0)
+            .says(&format!("{steps} → {steps} steps"));
     }
 }
 

@@ -264,7 +264,7 @@ fn junit_names_linearizability_only_if_it_was_checked() {
 #[test]
 fn rounds_end_when_every_search_is_at_its_limit() {
     Place::new().run_all(
-        "2 explore two-phase-commit --all-searches --budget 1h --max-states 5 => not all searches",
+        "2 explore two-phase-commit --budget 1h --max-states 5 --deep-states 0 => state limit",
     );
 }
 

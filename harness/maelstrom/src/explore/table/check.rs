@@ -13,7 +13,7 @@ use crate::solo::{History, Input};
 /// After a search, one in this many new merges of each kind is checked.
 const SAMPLE_EVERY: usize = 10;
 
-/// The fewest checks of all kinds together, and of each kind.
+/// The fewest checks of a table, and of each kind after each search.
 const SAMPLE_MIN: usize = 50;
 const KIND_SAMPLE_MIN: usize = 10;
 
@@ -34,7 +34,8 @@ impl Table {
     /// Continues a sample of the new merged histories with random inputs whose effects are known.
     pub(crate) fn check_merges(&self, stop: &mut dyn FnMut() -> bool) {
         let kinds = self.lock().unchecked.clone();
-        let least = (SAMPLE_MIN / kinds.len().max(1)).max(KIND_SAMPLE_MIN);
+        let missing = SAMPLE_MIN.saturating_sub(self.lock().merges_checked as usize);
+        let least = (missing / kinds.len().max(1)).max(KIND_SAMPLE_MIN);
 
         for (kind, mut merges) in kinds {
             let mut draw = Draw::keyed(merges.len() as u64, Domain::Choice, 0, 0);

@@ -108,6 +108,14 @@ impl Table {
         Self::new(&self.executions, rules)
     }
 
+    /// Refutes the merges that another table has found to be wrong.
+    pub(super) fn refute_like(&self, other: &Self) {
+        let refuted = other.lock().rules.refuted.clone();
+        refuted
+            .into_iter()
+            .for_each(|merge| self.lock().refute(merge));
+    }
+
     /// Returns the last state that a node has printed, if it prints any.
     pub(super) fn printed(&self, id: StateId) -> Option<String> {
         let history = &self.state(id).history;
@@ -128,6 +136,13 @@ impl Table {
             restarts: graph.rules.restarts + 1,
             ..graph.rules.clone()
         })
+    }
+
+    /// Returns whether the table is outdated, or executions have halted or reached this number.
+    pub(super) fn is_spent(&self, executions_max: u64) -> bool {
+        let is_outdated = self.lock().is_outdated;
+        let known = self.executions.known();
+        is_outdated || known.halt.is_some() || known.executions >= executions_max
     }
 
     pub(super) fn statistics(&self, processes: u64) -> Statistics {
@@ -327,8 +342,8 @@ impl Table {
             ];
             if let Err(halt) = compare(history.node, &Input::Timeout, runs, Cause::Merge) {
                 self.executions.known().incomplete_state.get_or_insert(halt);
-                let key = fingerprint(&(key, next.effects.lines()));
-                return Some(self.place_by_key(key, Merge::Printed));
+                self.lock().refute(Merge::Printed);
+                return Some(Place::New(None));
             }
         }
         Some(place)

@@ -58,17 +58,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 use tribunal_engine::util::machine::Cgroup;
-use tribunal_exploration::{
-    Budget, Fairness, Goal, KINDS_MAX, Limits, Reductions, SearchOptions, Strategy,
-};
+use tribunal_exploration::{Budget, Fairness, Goal, KINDS_MAX, Limits, SearchOptions, Strategy};
 use tribunal_histories::Logs;
-use tribunal_protocols::Bugs;
 use tribunal_protocols::actor::interface::{
     Commands, ComparedWith, Interface, RecalledWith, Settings,
 };
 use tribunal_protocols::actor::{Actor, Running, caught};
 use tribunal_protocols::any::{implementation, renamed};
-use tribunal_protocols::cluster::SyncMode;
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::quorum::NODES_MAX;
 use tribunal_protocols::state_machine::{Command, NotACommand};
@@ -78,7 +74,7 @@ pub use self::outcome::Visited;
 use self::search::{Condition, Test};
 use super::{Failure, Topic, config_field, properties};
 use crate::explore::ExploreRequest;
-use crate::explore::plan::{Clients, OpenBounds};
+use crate::explore::plan::{Clients, OpenBounds, Opening};
 use crate::runner::protocol_of;
 
 /// The default memory limit of a search.
@@ -177,19 +173,11 @@ impl<A: Actor> Explore<A> {
         };
 
         let request = ExploreRequest {
-            nodes: 3,
-            bugs: Bugs::NONE,
-            set: Vec::new(),
-            sync: SyncMode::Immediate,
-            budget: Budget::default(),
-            reductions: Reductions::ALL,
-            properties: None,
             limits: Limits {
                 memory_bytes: Some(Cgroup::current().search_bytes(MEMORY_MAX)),
                 ..Limits::default()
             },
-            strategy: Strategy::BreadthFirst,
-            threads: 1,
+            ..ExploreRequest::default()
         };
         let mut options = SearchOptions::default();
         options.compares_values = true;
@@ -381,6 +369,10 @@ impl<A: Actor> Explore<A> {
             None => parse(WRITER_AND_READER),
         };
 
+        if matches!(request.strategy, Strategy::RandomWalks { .. }) {
+            request.budget.breaks = Budget::ANY_BREAKS;
+        }
+
         let budget = &request.budget;
         let is_open = self.clients.is_none()
             && !self.has_timeouts
@@ -401,6 +393,10 @@ impl<A: Actor> Explore<A> {
             grain: !self.has_grain && budget.begin.is_empty(),
             crashes: !self.has_crashes,
             waits: false,
+            // The searches of an actor are fast enough to begin without a leader.
+            opening: Some(Opening::default()),
+            allowances: search::allowances(&request),
+            is_weighted: false,
             options: self.options.clone(),
             request,
         })

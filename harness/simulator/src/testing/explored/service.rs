@@ -33,7 +33,7 @@ pub(super) struct ServiceCheck<'a> {
 
 impl ServiceCheck<'_> {
     /// Returns a doubt for each way in which the actor never answers.
-    pub(super) fn doubts(&self, results: &Results<()>) -> Vec<Doubt> {
+    pub(super) fn doubts(&self, results: &Results) -> Vec<Doubt> {
         let actors = self.open.request.budget.actors.unwrap_or(usize::MAX);
         let asked = NodeId::all(self.open.request.nodes.min(actors));
 
@@ -111,7 +111,7 @@ impl ServiceCheck<'_> {
 
     /// Compares a cluster that has restarted with one that has not. Both begin with a timeout or a write, so that nodes
     /// store something.
-    fn of_restart(&self, results: &Results<()>) -> Option<Doubt> {
+    fn of_restart(&self, results: &Results) -> Option<Doubt> {
         let has_restarts = |it: &Budget| it.crashes > 0 && it.restarts != Some(0);
         let search = results
             .searches

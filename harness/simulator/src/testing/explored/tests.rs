@@ -228,7 +228,7 @@ fn a_limit_is_unknown_and_not_valid() {
 #[test]
 fn clients_must_be_answered() {
     let text = unknown(small::<NEVER_ANSWERS>());
-    assert!(text.contains("write x 1, read x"), "{text}");
+    assert!(text.contains("`write x 1`, `read x`"), "{text}");
     small::<NEVER_ANSWERS>().without_clients().assert_valid();
 }
 
@@ -394,7 +394,7 @@ fn deep_states_use_only_the_operations_of_the_clients() {
     let search = explore::<Register<true>>().nodes(1).deep_states(3);
     let visited = search.clone().client("write x 1; read x").run().unwrap();
     assert!(
-        visited.to_string().contains("deep states  3 from"),
+        visited.to_string().contains("around 3 deep states"),
         "{visited}"
     );
 

@@ -134,12 +134,38 @@ fn an_expired_lease_depends_on_clocks() {
 
 #[needs(python3, ptrace)]
 #[test]
-fn an_incomplete_state_is_shown_by_two_histories() {
-    let flags = format!("{REGISTER} --nodes 1 --client 'write x 2'");
+fn an_incomplete_state_is_not_used_and_is_shown_by_two_histories() {
+    let flags = format!("{REGISTER} --nodes 1 --client 'write x 2' -v");
     let ended = explore(&place(), &flags, "hides-value")
-        .with(2)
-        .says("state of n0 is incomplete");
+        .with(0)
+        .says("state of n0 is incomplete")
+        .says("by their inputs");
     assert_eq!(ended.out.matches("inputs of n0").count(), 2);
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_protocol_and_a_program_have_the_same_json() {
+    let place = place();
+    let fields =
+        |ended: Ended| Vec::from_iter(ended.with(0).json()[0].as_object().unwrap().keys().cloned());
+    let program = explore(
+        &place,
+        &format!("{REGISTER} --nodes 1 --message-format json"),
+        "durable",
+    );
+    let protocol =
+        place.run("explore raft --nodes 1 --timeouts 1 --client 'write x 1' --message-format json");
+    assert_eq!(fields(program), fields(protocol));
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn the_next_command_keeps_the_clients_that_the_program_serves() {
+    let place = place();
+    let passed = explore(&place, &format!("{REGISTER} --nodes 1"), "volatile one-key").with(0);
+    let (_, next) = passed.out.split_once("next       tribunal ").unwrap();
+    place.run(next.trim()).with(0);
 }
 
 #[needs(python3, ptrace)]

@@ -8,12 +8,11 @@ use tribunal_protocols::registry::Protocol;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::pages::diagram;
 use tribunal_report::progress::note;
-use tribunal_simulator::explore::{self, explore_protocol_with};
+use tribunal_simulator::explore::{self, Watcher, explore_protocol_with};
 use tribunal_simulator::names::shown_name;
 use tribunal_simulator::runner::runner;
 
-use super::options::Options;
-use super::watch::Watcher;
+use crate::options::Options;
 use crate::traces::property_label;
 
 /// Begins to pass requests on to the explorer of a subject. Returns the address for browsers, and that for the explorer.
@@ -21,25 +20,25 @@ pub type Listen = fn(SocketAddr, &str) -> Result<(SocketAddr, SocketAddr), Failu
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(
-    args: &Options,
+    options: &Options,
     protocol: &'static Protocol,
     address: SocketAddr,
     listen: Listen,
 ) -> anyhow::Result<Exit> {
-    if args.bounds.unordered_disks {
+    if options.bounds.unordered_disks {
         return Err(Failure::usage(
             "--serve cannot show a search with unordered disks; choose another search",
         )
         .into());
     }
-    let request = args.request(protocol)?;
+    let request = options.request(protocol)?;
     let (address, explorer) = listen(address, &shown_name(protocol.name))?;
     let steps = runner(protocol).stepped().map_err(Failure::usage)?;
 
     // The search ends with the process, and its progress is not shown.
-    let mut watcher = Watcher::new(true, args.time, args.max_memory);
-    let options = args.options()?;
-    let background = (request.clone(), options.clone());
+    let mut watcher = Watcher::new(true, options.time, options.max_memory);
+    let search_options = options.options()?;
+    let background = (request.clone(), search_options.clone());
     thread::spawn(move || {
         // The server reports errors in the request.
         let (request, options) = &background;
@@ -63,7 +62,7 @@ pub(super) fn run(
         });
     });
 
-    explore::serve_with(steps, &request, &options, explorer, diagram::picture)
+    explore::serve_with(steps, &request, &search_options, explorer, diagram::picture)
         .map_err(Failure::usage)?;
     Ok(Exit::Valid)
 }

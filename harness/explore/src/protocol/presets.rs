@@ -11,7 +11,7 @@ use tribunal_report::exit::Failure;
 use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
-use super::bounds::Grain;
+use crate::bounds::Grain;
 use crate::options::{Bounds, Options, SearchOrder, Setting};
 
 /// With any of these settings, nothing is taken from the default search.
@@ -58,12 +58,12 @@ impl Bounds {
 
 impl Options {
     /// Returns whether the user has changed some bounds of the default search.
-    pub(super) fn varies_default_search(&self) -> bool {
+    pub(crate) fn varies_default_search(&self) -> bool {
         !self.has_no_bounds() && OWN_SEARCH.iter().all(|it| self.is_open(*it))
     }
 
     /// Returns whether that search may get a coarser grain if it is too large.
-    pub(super) fn may_coarsen(&self) -> bool {
+    pub(crate) fn may_coarsen(&self) -> bool {
         let settings = [
             Setting::Grain,
             Setting::MaxStates,
@@ -76,7 +76,7 @@ impl Options {
     }
 
     /// Returns the search that `--search` names.
-    pub(super) fn named_preset(
+    pub(crate) fn named_preset(
         &self,
         protocol: &Protocol,
     ) -> Result<Option<&'static SearchPreset>, Failure> {
@@ -96,7 +96,7 @@ impl Options {
     }
 
     /// Returns the search that the user has described or named, or else the default one.
-    pub(super) fn main_search(&self, protocol: &Protocol) -> Result<Self, Failure> {
+    pub(crate) fn main_search(&self, protocol: &Protocol) -> Result<Self, Failure> {
         if let Some(preset) = self.named_preset(protocol)? {
             return self.on_top_of(protocol, preset);
         }
@@ -111,7 +111,7 @@ impl Options {
     }
 
     /// Returns a recommended search with the user's bounds, if they fit it.
-    pub(super) fn recommended(
+    pub(crate) fn recommended(
         &self,
         protocol: &'static Protocol,
         preset: &SearchPreset,
@@ -131,7 +131,7 @@ impl Options {
     }
 
     /// Returns these arguments with the bounds, options and properties of a recommended search.
-    pub(super) fn with_preset(
+    pub(crate) fn with_preset(
         &self,
         protocol: &str,
         preset: &SearchPreset,
@@ -210,7 +210,7 @@ impl Options {
     }
 
     /// Returns this search with each coarser grain in turn. All but the last have a limit of states.
-    pub(super) fn coarser_and_coarser(mut self) -> Vec<Self> {
+    pub(crate) fn coarser_and_coarser(mut self) -> Vec<Self> {
         let mut searches = Vec::new();
         for coarser in [Grain::of(Atomicity::Exchanges), Grain::TURNS] {
             if self.bounds.grain != coarser {

@@ -18,10 +18,14 @@ pub struct Watcher {
     began: Instant,
     time: Duration,
     memory: usize,
-    /// The most memory that the process has used since the search began.
-    pub(super) peak_bytes: usize,
+    /// The settings that raise those limits.
+    settings: [&'static str; 2],
+    /// The limit that was reached, once one was.
+    reached: Option<String>,
+    /// The most memory that the process has used so far.
+    pub peak_bytes: usize,
     /// True if the search begins only when other workers have connected.
-    pub(super) has_peers: bool,
+    pub has_peers: bool,
     /// The beginning of each line of progress: `search 12/39: `.
     label: String,
     /// The time of the first look at a search, and its generated states then, which may come from a checkpoint.
@@ -29,12 +33,15 @@ pub struct Watcher {
 }
 
 impl Watcher {
+    /// Starts the clock.
     pub fn new(quiet: bool, time: Duration, memory: usize) -> Self {
         Self {
             progress: tribunal_report::progress::Progress::without_end(quiet),
             began: now(),
             time,
             memory,
+            settings: ["--budget", "--max-memory"],
+            reached: None,
             peak_bytes: 0,
             has_peers: false,
             label: String::new(),
@@ -42,21 +49,24 @@ impl Watcher {
         }
     }
 
+    /// Returns the watcher of a `#[test]`, which shows no progress.
+    pub fn of_test(time: Duration, memory: usize) -> Self {
+        Self {
+            settings: ["`.time(…)`", "`.memory(…)`"],
+            ..Self::new(true, time, memory)
+        }
+    }
+
     /// Begins to watch another search, which gets the time that is left.
-    pub(super) fn begin_search(&mut self, label: String) {
+    pub fn begin_search(&mut self, label: String) {
         self.label = label;
-        self.peak_bytes = 0;
         self.first_look = None;
     }
 
-    /// Changes the time limit, which still counts from the beginning.
-    pub(super) fn set_time(&mut self, time: Duration) {
-        self.time = time;
-    }
-
     /// Grants the whole time again.
-    pub(super) fn restart_clock(&mut self) {
+    pub fn restart_clock(&mut self) {
         self.began = now();
+        self.reached = None;
     }
 
     /// Waits a moment, unless the search ends. Returns why the search must end, if it must.
@@ -78,26 +88,39 @@ impl Watcher {
     }
 
     /// Waits a moment, and then [checks](Self::check).
-    pub(super) fn wait(&mut self, progress: &str) -> Option<String> {
+    pub fn wait(&mut self, progress: &str) -> Option<String> {
         thread::park_timeout(TICK);
         self.check(progress)
     }
 
     /// Shows this progress. Returns why the search must end, if it must.
-    pub(super) fn check(&mut self, progress: &str) -> Option<String> {
+    pub fn check(&mut self, progress: &str) -> Option<String> {
         self.progress.tick(&format!("{}{progress}", self.label));
         self.limit()
     }
 
     /// Returns why the search must end, if it must.
-    pub(super) fn limit(&mut self) -> Option<String> {
+    pub fn limit(&mut self) -> Option<String> {
+        if self.reached.is_none() {
+            self.reached = self.new_limit();
+        }
+        self.reached.clone()
+    }
+
+    /// Returns whether a search was ended for this reason by a limit.
+    pub fn has_stopped(&self, why: &str) -> bool {
+        self.reached.as_deref() == Some(why)
+    }
+
+    fn new_limit(&mut self) -> Option<String> {
+        let [time, memory] = self.settings;
         if interrupted() {
             return Some("the search was interrupted".to_owned());
         }
 
         if self.began.elapsed() >= self.time {
             return Some(format!(
-                "the time limit of {:.0?} was reached (--budget)",
+                "the time limit of {:.0?} was reached ({time})",
                 self.time
             ));
         }
@@ -106,15 +129,14 @@ impl Watcher {
         self.peak_bytes = self.peak_bytes.max(held);
         (held >= self.memory).then(|| {
             format!(
-                "the memory limit of {} was reached (--max-memory)",
+                "the memory limit of {} was reached ({memory})",
                 size(self.memory as u64)
             )
         })
     }
 
-    /// Ends the watch. Returns how long the search took.
-    pub fn finish(&self) -> Duration {
+    /// Removes the line of progress.
+    pub fn finish(&self) {
         self.progress.finish();
-        self.began.elapsed()
     }
 }
