@@ -374,6 +374,10 @@ impl NodeProcess {
         NodeProblem::Ended(self.child.wait().unwrap_or_default())
     }
 
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Sends a signal to the process and to everything that it has started.
     pub(super) fn signal(&self, signal: Signal) {
         // A group that has ended needs no signal.

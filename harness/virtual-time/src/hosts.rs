@@ -112,6 +112,10 @@ pub(crate) enum Order {
     AwaitDeadline(Duration),
     FindDeadline(Duration),
     Ask(String),
+    /// Each has the id of a checkpoint's fork.
+    Checkpoint(i32),
+    Rewind(i32),
+    DropCheckpoint(i32),
     Nodes(crate::nodes::NodeOrder),
     Containers(crate::containers::ContainerOrder),
     Carried {

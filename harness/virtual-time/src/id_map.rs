@@ -7,7 +7,7 @@ use std::ops::Index;
 
 const ABSENT: u32 = u32::MAX;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct IdMap<K, V> {
     /// Sorted by id. Values are boxed, so a removal moves little.
     entries: Vec<(K, Box<V>)>,

@@ -51,6 +51,7 @@ mod memory;
 mod supervisor;
 
 mod blocked;
+mod checkpoint;
 mod choices;
 mod confine;
 #[expect(missing_docs, reason = "fields are described with their types")]
@@ -77,6 +78,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 pub use blocked::{BLOCKED, Blocked};
+pub use checkpoint::Checkpoint;
 pub use confine::confine;
 pub use folder::FOLDER;
 pub use length::file_length;

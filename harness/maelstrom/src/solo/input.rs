@@ -92,6 +92,27 @@ impl fmt::Display for Input {
     }
 }
 
+/// What the driver is to do next.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Command {
+    Take(Input),
+    /// Replaces the checkpoint in this slot by one of this moment, if the node can have any.
+    Save(u16),
+    /// Returns to the checkpoint in this slot.
+    Rewind(u16),
+}
+
+/// The driver's reply to some commands.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Reply {
+    /// The output of each input, and for each `Save` whether it has succeeded.
+    Done(Vec<Output>, Vec<bool>),
+    /// The node could not be rewound, and its world is of no further use.
+    Stuck,
+    /// The reason why the node cannot be run.
+    Failed(String),
+}
+
 /// The effects of one input on a node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Output {

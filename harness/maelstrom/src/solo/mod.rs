@@ -8,8 +8,11 @@
 mod history;
 mod input;
 mod pool;
+mod waiting;
 
 pub(super) use history::History;
+pub(super) use input::{
+    Command, Input, JOB_FILE, Job, Output, Reply, WAITS_MAX, Wire, printed_state,
+};
 pub use input::{DRIVER, HORIZON};
-pub(super) use input::{Input, JOB_FILE, Job, Output, WAITS_MAX, Wire, printed_state};
 pub(super) use pool::Pool;

@@ -1,7 +1,9 @@
 //! Executes histories on as few new processes as possible.
 //!
 //! For example, n0 has just executed `start, timeout`, and its world waits. `start, timeout, vote from n1` then costs one
-//! input. `start, timeout, vote from n2` needs another world, which is restored from a snapshot and costs as much as fifty.
+//! input. For `start, timeout, vote from n2`, the world first returns to a checkpoint after `start, timeout`, which costs
+//! as much as two more. A node with threads has no checkpoints. It needs another world, which is restored from a snapshot
+//! and costs as much as fifteen.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,7 +17,8 @@ use tribunal_report::progress::now;
 use tribunal_virtual_time::{Dialogue, Ending, Pause, World};
 
 use super::history::History;
-use super::input::{DRIVER, Input, JOB_FILE, Job, Output};
+use super::input::{Command, DRIVER, Input, JOB_FILE, Job, Output, Reply};
+use super::waiting::{Checkpoints, Prefix, Start, Waiting, last_start};
 use crate::members::Node;
 use crate::setup::Config;
 
@@ -38,13 +41,10 @@ const SNAPSHOT_COST: usize = 600;
 /// The prefixes whose uses are counted, before the count begins again.
 const COUNTED_MAX: usize = 8_192;
 
-/// A world whose node waits for input after a history.
-#[derive(Debug)]
-struct Waiting {
-    length: usize,
-    key: u64,
-    world: Dialogue,
-}
+/// The checkpoints of all nodes' largest worlds, and those of all worlds. Each has the pages that its node has written since
+/// the one before: for Python, less than a megabyte.
+const CHECKPOINTS: usize = 600;
+const CHECKPOINTS_MAX: usize = 800;
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -55,6 +55,8 @@ struct Inner {
     /// The number of worlds that began with a prefix, by its key.
     uses: BTreeMap<u64, usize>,
     worlds: u64,
+    /// True once a world has returned to a checkpoint, and false again if one has failed to.
+    rewinds: bool,
 }
 
 /// The worlds of one program.
@@ -102,34 +104,99 @@ impl Pool {
         let stop = &|| stop() || began.elapsed() > EXECUTION_MAX;
         let _span = log::enter_run(self.seed);
 
-        let mut outputs = Vec::new();
-        let waiting = self.lock().take_longest_prefix(history);
-        let (done, mut world) = match waiting {
-            Some(waiting) => (waiting.length, waiting.world),
-            None => {
-                let shared = self.lock().choose_snapshot(history);
-                let world = self
-                    .world_of(history.node, &inputs[..shared])
-                    .map_err(|error| error.to_string())?;
-                (
-                    shared,
-                    receive(
-                        history.node,
-                        snapshots::run_until_asked(&world, stop),
-                        &mut outputs,
-                    )?,
-                )
+        loop {
+            let mut outputs = Vec::new();
+            let found = self.lock().take_nearest(history);
+            let is_new = found.is_none();
+            let (start, mut waiting) = match found {
+                Some(found) => found,
+                None => self.new_world(history, &inputs, stop, &mut outputs)?,
+            };
+
+            let commands = self.commands(history, &inputs, start, is_new, &mut waiting.checkpoints);
+            if !commands.is_empty() {
+                let line = serde_json::to_string(&commands).map_err(|error| error.to_string())?;
+                let Some((world, saves)) = receive(
+                    history.node,
+                    waiting.world.answer(&line, stop),
+                    &mut outputs,
+                )?
+                else {
+                    self.lock().rewinds = false;
+                    continue;
+                };
+                waiting.world = world;
+                waiting.checkpoints.confirm(&saves);
             }
+
+            self.lock().rewinds |= !start.is_there;
+            let evicted = self.lock().keep(history, &outputs, waiting);
+            // Ending a world may take a while, so the lock is not held.
+            drop(evicted);
+            return Ok(outputs);
+        }
+    }
+
+    /// Starts a world with the first inputs of a history, from a snapshot if there is one.
+    fn new_world(
+        &self,
+        history: &History,
+        inputs: &[Input],
+        stop: &dyn Fn() -> bool,
+        outputs: &mut Vec<Output>,
+    ) -> Result<(Start, Waiting), String> {
+        let length = self.lock().choose_snapshot(history);
+        let world = self
+            .world_of(history.node, &inputs[..length])
+            .map_err(|error| error.to_string())?;
+        let received = receive(
+            history.node,
+            snapshots::run_until_asked(&world, stop),
+            outputs,
+        )?;
+        let (world, _) = received.ok_or("a new world has nothing to rewind")?;
+
+        let waiting = Waiting {
+            at: Prefix::of(history, length),
+            checkpoints: Checkpoints::default(),
+            world,
         };
-        if done < inputs.len() {
-            let line = serde_json::to_string(&inputs[done..]).map_err(|error| error.to_string())?;
-            world = receive(history.node, world.answer(&line, stop), &mut outputs)?;
+        Ok((
+            Start {
+                length,
+                is_there: true,
+            },
+            waiting,
+        ))
+    }
+
+    /// Returns the commands that execute the rest of a history. A world that `is_new` gets a checkpoint as early as it can.
+    /// If a world had to be found for the last input, other inputs will follow the same prefix, so that gets one too.
+    fn commands(
+        &self,
+        history: &History,
+        inputs: &[Input],
+        start: Start,
+        is_new: bool,
+        checkpoints: &mut Checkpoints,
+    ) -> Vec<Command> {
+        let mut commands = Vec::new();
+        if !start.is_there {
+            commands.extend(checkpoints.rewind(Prefix::of(history, start.length)));
         }
 
-        let evicted = self.lock().keep(history, &outputs, world);
-        // Ending a world may take a while, so the lock is not held.
-        drop(evicted);
-        Ok(outputs)
+        let earliest = last_start(history).max(start.length);
+        let is_first = checkpoints.len() == 0;
+        for (at, input) in inputs.iter().enumerate().skip(start.length) {
+            let is_fork = at + 1 == inputs.len() && (is_new || !start.is_there);
+            if at >= earliest && (is_fork || is_first && at == earliest) {
+                commands.extend(
+                    checkpoints.save(Prefix::of(history, at), CHECKPOINTS / self.config.nodes),
+                );
+            }
+            commands.push(Command::Take(input.clone()));
+        }
+        commands
     }
 
     /// Returns the inputs of a history, in which each approach to a deadline is a wait of a certain length.
@@ -189,22 +256,22 @@ impl Pool {
 }
 
 impl Inner {
-    fn take_longest_prefix(&mut self, history: &History) -> Option<Waiting> {
-        let is_prefix = |it: &Waiting| {
-            it.length < history.inputs().len() && history.key_at(it.length) == it.key
-        };
-        let prefixes = self
-            .waiting
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| is_prefix(it));
-        let (index, _) = prefixes.max_by_key(|(_, it)| it.length)?;
-        self.waiting.remove(index)
+    /// Takes the world that has the least to do for a history.
+    fn take_nearest(&mut self, history: &History) -> Option<(Start, Waiting)> {
+        let starts = self.waiting.iter().enumerate();
+        let starts = starts
+            .filter_map(|(index, it)| Some((it.checkpoints.start_of(it.at, history)?, index)));
+        let (start, index) = starts.max()?;
+        Some((start, self.waiting.remove(index)?))
     }
 
     /// Counts a new world, and returns how many of its inputs come before its snapshot.
     fn choose_snapshot(&mut self, history: &History) -> usize {
         self.worlds += 1;
+        // Checkpoints will serve the later histories.
+        if self.rewinds {
+            return 1;
+        }
         if self.uses.len() > COUNTED_MAX {
             self.uses.clear();
         }
@@ -228,8 +295,13 @@ impl Inner {
         shared
     }
 
-    /// Keeps a world after its execution. Returns the one that has to make room.
-    fn keep(&mut self, history: &History, outputs: &[Output], world: Dialogue) -> Option<Waiting> {
+    /// Keeps a world after its execution. Returns those that have to make room.
+    fn keep(
+        &mut self,
+        history: &History,
+        outputs: &[Output],
+        mut waiting: Waiting,
+    ) -> Vec<Waiting> {
         let length = history.inputs().len();
         for (at, output) in (length - outputs.len()..).zip(outputs) {
             if history.inputs()[at] == Input::Timeout {
@@ -237,31 +309,36 @@ impl Inner {
             }
         }
 
-        self.waiting.push_back(Waiting {
-            length,
-            key: history.key(),
-            world,
-        });
-        if self.waiting.len() > WAITING_MAX {
-            self.waiting.pop_front()
-        } else {
-            None
+        waiting.at = Prefix::of(history, length);
+        self.waiting.push_back(waiting);
+
+        let mut evicted = Vec::new();
+        let checkpoints =
+            |all: &VecDeque<Waiting>| all.iter().map(|it| it.checkpoints.len()).sum::<usize>();
+        while self.waiting.len() > WAITING_MAX || checkpoints(&self.waiting) > CHECKPOINTS_MAX {
+            evicted.extend(self.waiting.pop_front());
         }
+        evicted
     }
 }
 
-/// Adds the outputs with which a driver asks for more inputs.
+/// Adds the outputs with which a driver asks for more commands. Returns its world and whether each of its checkpoints was
+/// taken, or `None` if it could not be rewound.
 fn receive(
     node: Node,
     pause: Result<Pause, tribunal_virtual_time::Error>,
     outputs: &mut Vec<Output>,
-) -> Result<Dialogue, String> {
+) -> Result<Option<(Dialogue, Vec<bool>)>, String> {
     match pause.map_err(|error| error.to_string())? {
         Pause::Asked(json, world) => {
-            let more: Result<Vec<_>, String> =
-                serde_json::from_str(&json).map_err(|error| error.to_string())?;
-            outputs.extend(more?);
-            Ok(world)
+            match serde_json::from_str(&json).map_err(|error| error.to_string())? {
+                Reply::Done(more, saves) => {
+                    outputs.extend(more);
+                    Ok(Some((world, saves)))
+                }
+                Reply::Stuck => Ok(None),
+                Reply::Failed(why) => Err(why),
+            }
         }
         Pause::Ended(None) => Err(format!("{node} was still busy after {EXECUTION_MAX:.0?}")),
         Pause::Ended(Some(outcome)) => Err(match outcome.ending {

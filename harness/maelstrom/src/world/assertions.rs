@@ -17,7 +17,7 @@ const FILE: &str = "sdk.jsonl";
 pub(super) struct Channel {
     file: File,
     /// The beginning of an incomplete line.
-    partial: Vec<u8>,
+    pub(super) partial: Vec<u8>,
 }
 
 impl Channel {

@@ -6,6 +6,7 @@
     reason = "the clock is that of virtual time"
 )]
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::iter::successors;
@@ -16,14 +17,15 @@ use anyhow::{Context, Result, bail, ensure};
 use tribunal_audit::Time;
 use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{NodeId, fingerprint};
-use tribunal_virtual_time::{FOLDER, file_digest, hosts};
+use tribunal_virtual_time::{Checkpoint, FOLDER, file_digest, hosts};
 
+use super::nodes::Progress;
 use super::{EarlyEnd, MaelstromWorld};
 use crate::codec::WorkloadCodec;
 use crate::members::Node;
 use crate::process::{LINES_MAX, START, wait_for};
 use crate::setup::WorldSetup;
-use crate::solo::{HORIZON, Input, JOB_FILE, Job, Output, Wire, printed_state};
+use crate::solo::{Command, HORIZON, Input, JOB_FILE, Job, Output, Reply, Wire, printed_state};
 use crate::violation::NodeProblem;
 
 /// How long a node may be busy at a stretch. A system call takes a microsecond.
@@ -65,6 +67,16 @@ struct Driver {
     waits: Vec<Duration>,
     longest_sleep: Duration,
     digests_folder: bool,
+    /// By their slot.
+    saved: BTreeMap<u16, Saved>,
+}
+
+/// A checkpoint, and what the driver knew of the node then. The rest of its state does not depend on earlier inputs.
+struct Saved {
+    checkpoint: Checkpoint,
+    state: Option<String>,
+    progress: Progress,
+    last_given: Option<String>,
 }
 
 /// Runs as the driver, until the caller ends the world.
@@ -75,12 +87,12 @@ pub fn run_driver() -> Result<()> {
     std::thread::sleep(CLOCK_OFFSET * job.node as u32);
 
     let mut driver = Driver::new(&job)?;
-    let mut outputs = driver.take_all(&job.inputs)?;
+    let mut reply = driver.obey(Vec::from_iter(job.inputs.into_iter().map(Command::Take)));
     hosts::begin()?;
 
     loop {
-        let inputs: Vec<Input> = serde_json::from_slice(&hosts::ask(outputs)?)?;
-        outputs = driver.take_all(&inputs)?;
+        let commands = hosts::ask(serde_json::to_string(&reply)?)?;
+        reply = driver.obey(serde_json::from_slice(&commands)?);
     }
 }
 
@@ -105,20 +117,72 @@ impl Driver {
             waits: Vec::new(),
             longest_sleep: Duration::ZERO,
             digests_folder: job.digests_folder,
+            saved: BTreeMap::new(),
         })
     }
 
-    /// Returns the JSON of the outputs, or of the reason why the node cannot be run.
-    fn take_all(&mut self, inputs: &[Input]) -> serde_json::Result<String> {
-        let outputs = inputs.iter().map(|input| {
-            let began = Instant::now();
-            if self.world.end.is_none() {
-                self.take(input)?;
+    fn obey(&mut self, commands: Vec<Command>) -> Reply {
+        let (mut outputs, mut saves) = (Vec::new(), Vec::new());
+        for command in commands {
+            match command {
+                Command::Save(slot) => saves.push(self.save(slot).is_some()),
+                Command::Rewind(slot) if self.rewind(slot).is_none() => return Reply::Stuck,
+                Command::Rewind(_) => {}
+                Command::Take(input) => match self.execute(&input) {
+                    Ok(output) => outputs.push(output),
+                    Err(error) => return Reply::Failed(format!("{error:#}")),
+                },
             }
-            self.output(began.elapsed())
-        });
-        let outputs: Result<Vec<_>> = outputs.collect();
-        serde_json::to_string(&outputs.map_err(|error| format!("{error:#}")))
+        }
+        Reply::Done(outputs, saves)
+    }
+
+    /// Returns the node's process, unless the driver still has or expects something of it.
+    fn idle_process(&mut self) -> Option<u32> {
+        let channel = self.world.programs[self.node.index()].channel.as_ref();
+        let is_idle = channel.is_none_or(|it| it.partial.is_empty())
+            && self.world.end.is_none()
+            && !self.spins
+            && self.unread_bytes() == 0;
+        self.world
+            .process(self.node)
+            .filter(|_| is_idle)
+            .map(|it| it.id())
+    }
+
+    fn save(&mut self, slot: u16) -> Option<()> {
+        self.saved.remove(&slot);
+        let checkpoint = Checkpoint::take(slot, self.idle_process()?).ok()?;
+
+        let program = &self.world.programs[self.node.index()];
+        let saved = Saved {
+            checkpoint,
+            state: self.state.clone(),
+            progress: program.progress,
+            last_given: program.last_given.clone(),
+        };
+        self.saved.insert(slot, saved);
+        Some(())
+    }
+
+    fn rewind(&mut self, slot: u16) -> Option<()> {
+        self.idle_process()?;
+        let saved = self.saved.get(&slot)?;
+        saved.checkpoint.rewind().ok()?;
+
+        let program = &mut self.world.programs[self.node.index()];
+        program.progress = saved.progress;
+        program.last_given.clone_from(&saved.last_given);
+        self.state.clone_from(&saved.state);
+        Some(())
+    }
+
+    fn execute(&mut self, input: &Input) -> Result<Output> {
+        let began = Instant::now();
+        if self.world.end.is_none() {
+            self.take(input)?;
+        }
+        self.output(began.elapsed())
     }
 
     fn take(&mut self, input: &Input) -> Result<()> {

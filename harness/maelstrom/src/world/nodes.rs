@@ -44,7 +44,7 @@ pub(super) struct Program {
     pub(super) channel: Option<Channel>,
     pub(super) explored: ExploredNode,
     pub(super) progress: Progress,
-    last_given: Option<String>,
+    pub(super) last_given: Option<String>,
     to_give: VecDeque<String>,
     /// Why the program cannot be stepped, if that was noticed. The text follows the node's name.
     timer: Option<String>,

@@ -33,7 +33,7 @@ const CONTEXTS_MAX: u64 = 256;
 /// The alignment that `O_DIRECT` needs at most.
 const PAGE: usize = 4096;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Context {
     /// The completions that were not fetched yet.
     completed: VecDeque<IoEvent>,

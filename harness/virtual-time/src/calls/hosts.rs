@@ -35,6 +35,11 @@ impl Supervisor {
         Ok(())
     }
 
+    fn refuse_checkpoint(&mut self, why: &std::io::Error) -> Errno {
+        log!(self, Debug, "cannot use a checkpoint: {why}");
+        Errno::EOPNOTSUPP
+    }
+
     /// Carries out an order that a program has written to the file.
     pub(super) fn handle_order(&mut self, call: &Call, order: &[u8]) -> CallResult {
         // Disks and containers may move files.
@@ -81,6 +86,13 @@ impl Supervisor {
             }
             Order::FindDeadline(within) => _ = self.await_deadline(within)?,
             Order::Ask(question) => self.question = Some(question),
+            Order::Checkpoint(fork) => self
+                .save_checkpoint(fork)
+                .map_err(|why| self.refuse_checkpoint(&why))?,
+            Order::Rewind(fork) => self
+                .rewind(fork)
+                .map_err(|why| self.refuse_checkpoint(&why))?,
+            Order::DropCheckpoint(id) => self.drop_checkpoint(id),
             Order::Carried {
                 from,
                 to,

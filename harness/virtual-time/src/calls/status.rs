@@ -30,7 +30,7 @@ struct Varying<'a> {
 }
 
 /// The state that gives files the same status in every run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct FileStatus {
     /// The real time when the world began, since 1970. Files that were changed later were changed by this run.
     started: Duration,
@@ -60,6 +60,14 @@ impl FileStatus {
             && let Some(number) = self.devices.remove(&libc::minor(old).into())
         {
             self.devices.insert(libc::minor(new).into(), number);
+        }
+    }
+
+    /// Records that files were created again, each with its old and its new id.
+    pub(crate) fn move_files(&mut self, moved: &[(FileId, FileId)]) {
+        for (old, new) in moved {
+            let date = self.modified.remove(old);
+            self.modified.extend(date.map(|date| (*new, date)));
         }
     }
 

@@ -73,7 +73,7 @@ impl Course {
 }
 
 /// The latest boot of a host.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Boot {
     /// The number of earlier boots.
     number: u64,
@@ -83,7 +83,7 @@ struct Boot {
 }
 
 /// The clocks of all hosts.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Clocks {
     /// By the world's time.
     oscillators: BTreeMap<Host, Course>,

@@ -19,7 +19,7 @@ const LONGEST: [usize; 2] = [65_507, 65_527];
 /// What a datagram costs in a buffer besides its bytes.
 const OVERHEAD: usize = 768;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Datagrams {
     pub(crate) queue: VecDeque<Message>,
     /// How much of the receive buffer is used.

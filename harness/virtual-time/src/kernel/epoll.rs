@@ -37,7 +37,7 @@ impl Interest {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// The interests that may have events. An interest leaves when it is found to have none, and returns when its

@@ -20,7 +20,7 @@ pub(crate) struct Waiter {
     pub(crate) bits: u32,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Futexes(VecDeque<Waiter>);
 
 impl Futexes {

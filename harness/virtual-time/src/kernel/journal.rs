@@ -14,7 +14,7 @@ const ENTRIES_MAX: usize = 1_000_000;
 pub(crate) type Ticket = Option<usize>;
 
 /// The entries so far. Their times still count from the start of the world.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Journal {
     pub(crate) is_on: bool,
     /// When the test began, if it has.

@@ -59,7 +59,7 @@ use crate::id_map::IdMap;
 const COUNTER_MAX: u64 = u64::MAX - 1;
 
 /// An object that descriptors stand for.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) nonblocking: bool,
@@ -79,7 +79,7 @@ pub(crate) struct Object {
     watchers: Vec<ObjectId>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// A stream socket that neither listens nor is connected.
     Unconnected,
@@ -131,7 +131,7 @@ type AlarmId = (i32, i32);
 type EventKey = (Time, u64);
 
 /// Something that happens at a certain time.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Event {
     Packet(tcp::Packet),
     Datagram(datagram::InTransit),
@@ -143,7 +143,7 @@ enum Event {
 }
 
 /// The clock, all objects, and everything that is planned to happen to them.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Kernel {
     pub(crate) now: Time,
     objects: IdMap<ObjectId, Object>,

@@ -32,7 +32,7 @@ const OVERTAKEN: Time = 20_000_000;
 /// The address of the machine that all hosts without an address share.
 const SHARED: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Network {
     cuts: BTreeSet<LinkEnds>,
     /// False if TCP repeats what it has lost as soon as its link is healed.

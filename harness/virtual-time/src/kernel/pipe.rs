@@ -13,7 +13,7 @@ const ATOMIC: usize = 4096;
 /// Pipes are numbered like objects.
 pub(crate) type PipeId = ObjectId;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Pipe {
     pub(crate) bytes: VecDeque<u8>,
     pub(crate) capacity: usize,

@@ -36,7 +36,7 @@ impl Place {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ports {
     sockets: BTreeMap<Place, Vec<ObjectId>>,
     places: BTreeMap<ObjectId, Place>,

@@ -7,7 +7,7 @@
 use super::Kernel;
 use crate::hosts::Host;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct PowerFailure {
     /// The hosts to which it is silent. The others learn of it as of a kill.
     pub(super) peers: Vec<Host>,

@@ -58,7 +58,7 @@ impl Semaphore {
 }
 
 /// All sets of a world. Each host has its own keys, and no id is used twice.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Semaphores {
     sets: BTreeMap<i32, Vec<Semaphore>>,
     ids: BTreeMap<(Host, i32), i32>,

@@ -13,7 +13,7 @@ use super::{Address, Kernel, Kind, Message, ObjectId, Passed, ready};
 use crate::hosts::Host;
 
 /// Incoming bytes that belong together: a record of `SOCK_SEQPACKET`, or bytes that came with descriptors.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Record {
     /// Its position among all bytes of the stream.
     start: usize,
@@ -22,7 +22,7 @@ struct Record {
 }
 
 /// One end of a connection.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Stream {
     pub(super) peer: ObjectId,
     pub(crate) incoming: VecDeque<u8>,

@@ -42,7 +42,7 @@ impl Schedule {
 }
 
 /// A `timerfd`.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Timer {
     pub(crate) clock_id: i32,
     pub(crate) schedule: Schedule,

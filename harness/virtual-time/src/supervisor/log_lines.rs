@@ -25,7 +25,7 @@ pub(super) fn has_timestamp(line: &[u8]) -> bool {
 }
 
 /// The last few writes of a thread to its log.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Repeats {
     digests: [u64; 4],
     /// The number of writes in a row that were among those before them.

@@ -34,7 +34,7 @@ const STACK_REACH: u64 = 4096;
 const FROZEN_STEPS_MAX: usize = 40_000;
 
 /// A loop in which a thread waits.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Loop {
     pub(super) steps: usize,
     /// The memory that it uses.

@@ -112,6 +112,7 @@ pub(crate) struct Supervisor {
     /// The files of the machine that were replaced by others.
     pub(crate) replaced: Vec<(PathBuf, PathBuf)>,
     branches: branch::Branches,
+    checkpoints: snapshot::Checkpoints,
     checksums: checksums::Checksums,
     /// The socket whose bytes the running thread may take by a shortcut, and their number.
     offered: Option<(ObjectId, usize)>,
@@ -187,6 +188,7 @@ impl Supervisor {
             files: BTreeSet::new(),
             replaced: Vec::new(),
             branches,
+            checkpoints: snapshot::Checkpoints::default(),
             checksums: checksums::Checksums::new(world),
             offered: None,
             running: (first, first),
@@ -244,7 +246,11 @@ impl Supervisor {
                     }
                     let began = self.kernel.now;
                     self.last_turn = (next, self.give_turn(next));
-                    assert!(self.kernel.now >= began, "time ran backwards");
+                    let has_rewound = std::mem::take(&mut self.checkpoints.has_rewound);
+                    assert!(
+                        self.kernel.now >= began || has_rewound,
+                        "time ran backwards"
+                    );
                     assert!(self.offered.is_none(), "an offer outlived its turn");
                 }
                 // All threads wait, so nothing can happen before the next event. An hour of waiting takes no real time.

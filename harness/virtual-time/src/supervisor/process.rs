@@ -13,7 +13,7 @@ use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
 use crate::memory::Ptr;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Thread {
     pub(crate) process: i32,
     pub(crate) stopped: Stopped,
@@ -60,7 +60,7 @@ pub(crate) struct Thread {
 }
 
 /// A thread that is parked in a loop.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Spin {
     pub(super) found: Loop,
     /// The content of the loop's memory.
@@ -78,7 +78,7 @@ pub(crate) struct Monitor {
 }
 
 /// Where a thread has stopped.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Stopped {
     /// Between two instructions.
     InCode,
@@ -201,7 +201,7 @@ pub(crate) struct Descriptor {
     pub(crate) closes_on_exec: bool,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Process {
     pub(crate) parent: i32,
     /// The host on which its sockets are opened.

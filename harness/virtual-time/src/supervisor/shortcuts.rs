@@ -26,7 +26,7 @@ use crate::kernel::Kind;
 const TURNS_PER_PLAIN_WAKE: u64 = 8;
 
 /// The state of the shortcuts in one program.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Shortcuts {
     /// The `syscall` instructions that were looked at.
     seen: Vec<u64>,

@@ -11,7 +11,7 @@ use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::hosts::Host;
 use crate::kernel::{Clock, NEVER, ObjectId, Time};
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Waits {
     /// The threads that do not wait.
     awake: BTreeSet<i32>,
@@ -61,7 +61,7 @@ impl Waits {
 }
 
 /// A thread's current wait, if any. Only this module changes it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Waiting(Option<Wait>);
 
 impl Thread {

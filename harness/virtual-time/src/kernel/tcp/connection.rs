@@ -52,7 +52,7 @@ impl State {
 }
 
 /// What the kernel has to do for a connection.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Effects {
     pub(super) segments: Vec<Segment>,
     pub(super) error: Option<Errno>,
@@ -62,7 +62,7 @@ pub(super) struct Effects {
     pub(super) arrived: Ticket,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Connection {
     pub(super) state: State,
     /// When it entered its state, or lost its socket.

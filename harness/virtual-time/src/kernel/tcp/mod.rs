@@ -32,7 +32,7 @@ use super::{Address, Event, EventKey, Kernel, NEVER, ObjectId, Time};
 
 pub(crate) type EndpointId = u32;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Endpoint {
     connection: Connection,
     /// It has none before its handshake is complete at a server, and after the program has closed it.

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use super::segment::{Content, Data, Position};
 use crate::kernel::Ticket;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SendQueue {
     writes: VecDeque<Write>,
     pub(super) acked: Position,
@@ -22,7 +22,7 @@ pub(super) struct SendQueue {
     pub(super) window_end: Position,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Write {
     start: Position,
     bytes: Rc<[u8]>,

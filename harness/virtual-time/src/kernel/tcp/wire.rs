@@ -10,7 +10,7 @@ use super::{Endpoint, EndpointId};
 use crate::kernel::network::{FAR, LinkEnds, NEAR};
 use crate::kernel::{Address, Event, Kernel, Time};
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::kernel) struct Packet {
     pub(super) from: Option<EndpointId>,
     /// A first SYN has none.

@@ -132,6 +132,11 @@ struct HeldCall {
 }
 
 impl Nodes {
+    /// Returns whether the watching program has declared no node.
+    pub(super) fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
     pub(super) fn new(world: &World) -> Self {
         Self {
             nodes: Vec::new(),

@@ -62,7 +62,7 @@ struct Running {
     threads: Vec<ThreadImage>,
 }
 
-struct ThreadImage {
+pub(super) struct ThreadImage {
     id: i32,
     registers: Registers,
     extended: Vec<Vec<u8>>,
@@ -86,7 +86,8 @@ fn register_set(thread: i32, set: usize) -> io::Result<Vec<u8>> {
 }
 
 impl ThreadImage {
-    fn save(id: i32) -> io::Result<Self> {
+    /// Saves a thread, which can continue only once it is restored.
+    pub(super) fn save(id: i32) -> io::Result<Self> {
         let mut image = Self {
             id,
             registers: Registers::read(id)?,
@@ -114,7 +115,7 @@ impl ThreadImage {
         Ok(image)
     }
 
-    fn restore(&self, process: i32) -> io::Result<()> {
+    pub(super) fn restore(&self, process: i32) -> io::Result<()> {
         let (id, words, mut batch) = (self.id, &self.words, Batch::default());
         let stack = batch.words(&[words[0], words[1] & !(libc::SS_ONSTACK as u64), words[2]]);
         batch.call(Sysno::sigaltstack, &[stack]);

@@ -56,7 +56,7 @@ pub(super) struct Memory {
 }
 
 impl MapsLine<'_> {
-    fn is_kept(&self) -> bool {
+    pub(super) fn is_kept(&self) -> bool {
         self.name.starts_with("[v") || self.range.start == injected::ADDRESS
     }
 }

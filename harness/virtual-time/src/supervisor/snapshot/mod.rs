@@ -7,9 +7,11 @@
 //! For each continuation, the holder forks a helper and a supervisor in new namespaces, as for a new world. That
 //! supervisor starts each program again under its old id, and makes it execute the [calls](super::batch) that rebuild it.
 
+mod checkpoint;
 mod files;
 mod image;
 mod linux;
+mod listing;
 mod mappings;
 mod tree;
 
@@ -28,6 +30,7 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::ForkResult;
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::checkpoint::Checkpoints;
 use self::files::Files;
 use self::image::ProcessImage;
 use self::tree::Tree;
@@ -192,6 +195,7 @@ impl Supervisor {
         [machine, layers]: [&File; 2],
     ) -> Result<Outcome, Report> {
         let descriptors = own_descriptors();
+        self.checkpoints.layers = path_of(layers);
         self.meter.lap(Consumer::Setup);
         let outcome = self.run_to_end(world, reporter);
         self.meter.lap(Consumer::Supervisor);
