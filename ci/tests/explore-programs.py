@@ -32,7 +32,8 @@ CASES: dict[str, tuple[str, dict[str, str]]] = {
     "synod.py/three-ballots": ("--client 'write x 1' --client 'write x 2' --asks own --timeouts 1", {}),
     "raft.go/votes-twice": ("", {' && (r.VotedFor == "" || r.VotedFor == from)': ""}),
     "raft.go/ignores-log-in-votes": ("", {"isUpToDate := ": "isUpToDate := true || "}),
-    "raft.go/forgets-vote": ("--crashes 1", {"r.VotedFor = candidate\n\tr.persist()": "r.VotedFor = candidate"}),
+    "raft.go/forgets-vote": ("", {"r.VotedFor = candidate\n\tr.persist()": "r.VotedFor = candidate"}),
+    "raft.py/forgets-vote": ("", {"= candidate\n        self.persist()": "= candidate"}),
     "raft.py/votes-again": ("", {"self.voted_for in (None, sender)": 'self.role == "follower"'}),
     "raft.py/votes-by-length": ("", {'body["last"] >= [self.log[-1][0], len(self.log)]': 'body["last"][1] >= len(self.log)'}),
     "raft.py/never-truncates": ("", {"self.truncate(index)": "pass"}),
@@ -42,6 +43,8 @@ CASES: dict[str, tuple[str, dict[str, str]]] = {
     ),
     "synod.py/ignores-accepted": ("", {'proposal["best"] = body["accepted"]': "pass"}),
     "synod.py/breaks-promise": ("", {" and ballot >= self.promised": ""}),
+    "synod.py/accepts-without-promise": ("", {"self.promised, self.accepted = ballot,": "self.accepted ="}),
+    "zab.py/forgets-proposal": ("", {'"transaction"])\n            self.persist()': '"transaction"])'}),
 }
 
 
@@ -80,13 +83,13 @@ def passes(name: str) -> bool:
         folder = shutil.copytree(EXAMPLES, Path(temporary, "events"))
         program = build(folder / name.split("/")[0], mistake)
 
-        result, seconds = run("explore", f"{flags} --budget 5m", program, folder)
+        result, seconds = run("explore", flags and f"{flags} --budget 5m", program, folder)
         states, executions = result["searches"][-1]["progress"]["distinct"], result["program"]["executions"]
         line = f"{name}: {result['violated'] or result['answer']}, {states} states, {executions} executions"
         line += f", {seconds:.0f} s"
 
         if mistake and "--audit" in sys.argv:
-            faults = "swarm" if "--crashes" in flags else "network"
+            faults = "swarm" if "forgets" in name else "network"
             audit, seconds = run("audit", f"--faults {faults} --seeds 0.. --budget 1m --expect invalid", program, folder)
             line += f"; audit: {audit['conclusion']['answer']}, {seconds:.0f} s"
 

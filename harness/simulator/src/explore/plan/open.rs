@@ -4,10 +4,10 @@
 //!
 //! | series | first bounds | finds |
 //! |---|---|---|
+//! | races | two writers, each at a node of its own, packet by packet; only if no first leader is known | mistakes between rival proposers |
+//! | crash | the first node leads, a node crashes and restarts, and the second takes a turn | what is not stored |
 //! | turns | the first node leads, and two nodes take two turns with a bare majority | mistakes that need three leaders |
 //! | failover | the first node leads, the second may time out too, exchanges with a bare majority | mistakes in a change of leader |
-//! | crash | the same in turns, with a crash and a restart | what is not stored |
-//! | races | two writers, each at a node of its own, packet by packet; only if no first leader is known | mistakes between rival proposers |
 //! | exchanges | one timeout, one active node, one exchange that breaks off | mistakes in first elections and partial writes |
 //! | packets | the same, packet by packet | races within an exchange |
 

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
 use tribunal_exploration::{Cut, SearchOptions, Strategy};
-use tribunal_report::exit::interrupted;
 use tribunal_report::progress::now;
 
 use super::open::{Kind, Raised};
@@ -247,10 +246,7 @@ impl<T: Target> Planner<'_, T> {
                 .iter()
                 .skip(self.round - 1)
                 .any(|it| *it > 0);
-        if is_required && self.is_planned()
-            || lacks_sample
-            || interrupted() && self.plan.series.len() > 1
-        {
+        if is_required && self.is_planned() || lacks_sample {
             self.results.obstacle = Some(limit.clone());
         }
         self.results.limit = Some(limit);
@@ -340,9 +336,6 @@ impl<T: Target> Planner<'_, T> {
         let (least, most) = self.plan.broken_states.clone().into_inner();
         let states = (2 * attempt.states()).clamp(least, most);
         let may_break = attempt.summary().is_complete && attempt.budget().grain.can_break_off();
-        // Random runs would only delay the report of a search that has gone wrong.
-        self.has_ended |=
-            attempt.explored.cut.is_some() && self.plan.deep_states.len() == 1 && !may_break;
         self.results.searches.push(attempt);
 
         let mut request = series.request;
@@ -449,8 +442,11 @@ impl<T: Target> Planner<'_, T> {
                 && (open.timeouts || timers != Timers::Visible);
             let next = open.raise(raised, false, timers);
             let is_final = next.is_none() && is_decisive;
-            self.unanswered
-                .insert(kind, Unanswered { attempt, is_final });
+            // The clients of a race cannot choose a node that serves them.
+            if kind != Kind::Races {
+                self.unanswered
+                    .insert(kind, Unanswered { attempt, is_final });
+            }
             return next;
         }
 

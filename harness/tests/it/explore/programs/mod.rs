@@ -1,5 +1,6 @@
 //! `explore maelstrom` on small programs. `ci/tests/explore-programs.py` searches whole implementations.
 
+mod branches;
 mod invariants;
 mod timed;
 
