@@ -252,7 +252,7 @@ pub(super) struct Bounds {
     #[arg(long, value_name = "N", default_value = "2", value_parser = bounds::timeouts)]
     pub(super) timeouts: Timeouts,
 
-    /// Maximum node crashes. If a program writes files, its recommended searches and random runs have one
+    /// Maximum node crashes. If a program writes files, its recommended searches have one, and its random runs two
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) crashes: u8,
 

@@ -78,10 +78,8 @@ pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shru
         setup.config.exam = None;
     }
 
-    // Final reads would also be wrong without the timeouts before them.
-    if setup.config.explored && steps.iter().any(Step::is_final_read) {
-        return Ok(Shrunk::of(steps.len(), trace.clone(), 0, false));
-    }
+    // Final reads would also be wrong without the timeouts before them, so only the earlier reads of a search can go.
+    let keeps_timeouts = setup.config.explored && steps.iter().any(Step::is_final_read);
 
     let _pinned = Pinned::to_one_processor();
     let mut shrinker = AuditShrinker {
@@ -98,6 +96,12 @@ pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shru
 
     // First try to remove each client with all messages to and from it, and then smaller and smaller groups of steps.
     let minimal = shrinker.until_minimal(&mut best, |shrinker, best| {
+        if keeps_timeouts {
+            let readers = groups(&best.0, reader);
+            shrinker.without_groups(best, readers.into_iter(), Step::process);
+            return !shrinker.is_stopped();
+        }
+
         let clients = groups(&best.0, Step::process);
         shrinker.without_groups(best, clients.into_iter(), Step::process);
         shrinker.without_runs(best)
@@ -105,6 +109,16 @@ pub fn shrink(trace: &Trace, folder: PathBuf, budget: Budget<'_>) -> Result<Shru
     let (_, mut smallest) = best;
     smallest.header.command.clone_from(&trace.header.command);
     Ok(Shrunk::of(steps.len(), smallest, shrinker.tried, minimal))
+}
+
+/// Returns the client that begins a read in this step, unless that is a final one.
+fn reader(step: &Step) -> Option<u32> {
+    match step {
+        Step::Invoke { process, call, .. } if matches!(call.function, "read" | "poll") => {
+            Some(*process)
+        }
+        _ => None,
+    }
 }
 
 impl DeltaDebugging for AuditShrinker<'_> {

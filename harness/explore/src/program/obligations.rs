@@ -60,7 +60,13 @@ pub(super) fn add_doubts(
         );
     }
 
-    let unavailable = probe_nodes(explorer, &budget, nodes, &operations)?;
+    let unavailable = probe_nodes(
+        explorer,
+        &budget,
+        nodes,
+        &operations,
+        program.restarts() > 0,
+    )?;
     if interrupted() {
         return Ok(());
     }
@@ -121,12 +127,13 @@ fn has_restarts(budget: &Budget) -> bool {
     budget.crashes > 0 && budget.restarts != Some(0)
 }
 
-/// Returns the nodes that do not serve these operations.
+/// Returns the nodes that do not serve these operations, also after one of their `restarts`.
 fn probe_nodes(
     explorer: &Explorer,
     budget: &Budget,
     nodes: usize,
     operations: &[String],
+    restarts: bool,
 ) -> Result<BTreeMap<Unavailable, Vec<NodeId>>, Failure> {
     let actors = budget.actors.unwrap_or(nodes).clamp(1, nodes);
     let is_asked = |node: NodeId| {
@@ -136,7 +143,6 @@ fn probe_nodes(
     };
 
     // A node that no client asks may still crash.
-    let restarts = has_restarts(budget);
     let mut unavailable = BTreeMap::<_, Vec<_>>::new();
     for node in
         NodeId::all(nodes).filter(|node| !operations.is_empty() && (restarts || is_asked(*node)))

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_engine::conclude::Doubt;
+use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_maelstrom::PROTOCOL;
 use tribunal_maelstrom::explore::{
@@ -76,7 +78,12 @@ pub(super) fn finish(
     } else {
         report.add_fact("assumed", json.assumed.join("\n"));
         describe_pass(workload, program, results, &mut report);
-        report.add_link("next", next_command(options, reporter.command.clone()));
+
+        // Larger bounds do not make a program serve what it has refused within open ones.
+        let needs_time = |doubt: &Doubt| matches!(doubt.topic(), None | Some(Topic::Leaders));
+        if plan.open.is_none() || conclusion.decision.doubts().iter().all(needs_time) {
+            report.add_link("next", next_command(results, reporter.command.clone()));
+        }
     }
     reporter.finish_plan(report, &conclusion, json)
 }
@@ -126,14 +133,8 @@ fn describe_pass(workload: &str, program: &Program, results: &Results, report: &
     }
 }
 
-fn next_command(options: &Options, mut command: CommandLine) -> String {
-    let minutes = options
-        .budget
-        .unwrap_or_default()
-        .as_secs()
-        .div_ceil(60)
-        .max(3)
-        * 10;
+fn next_command(results: &Results, mut command: CommandLine) -> String {
+    let minutes = results.elapsed.as_secs().div_ceil(60).max(3) * 10;
     for flag in RAISED_FLAGS {
         command.remove(flag);
     }

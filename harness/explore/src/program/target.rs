@@ -16,6 +16,9 @@ use super::silent::Reporting;
 /// The random runs for each deep state. The search around one costs about as much as these.
 const RUNS_PER_DEEP_STATE: u64 = 8;
 
+/// The restarts of a random run if the program stores anything. The second shows what a recovery has destroyed.
+const RESTARTS: u8 = 2;
+
 /// A search may also have this many states for each execution of its allowance, or a program with few states of single
 /// nodes would have no limit. A check of convergence runs a cluster from each state, and so gets the second number.
 const STATES_PER_EXECUTION: usize = 200;
@@ -41,9 +44,11 @@ impl Program {
     /// Returns the most restarts of a random run.
     pub(super) fn restarts(&self) -> u8 {
         let budget = &self.request.budget;
-        let crashes = budget
-            .crashes
-            .max(u8::from(self.are_crashes_open && self.stores()));
+        let crashes = if self.are_crashes_open && self.stores() {
+            RESTARTS
+        } else {
+            budget.crashes
+        };
         crashes.min(budget.restarts.unwrap_or(u8::MAX))
     }
 

@@ -105,7 +105,7 @@ impl Run<'_> {
         }
     }
 
-    /// Updates a value that exists, and reads it after a restart.
+    /// Updates a value that exists, and reads it after each of two restarts.
     fn durability(&mut self, update: &str) {
         let RandomRuns {
             opening,
@@ -118,10 +118,12 @@ impl Run<'_> {
                 .extend(opening.invoke(opening.node, &Operations::filled(template, old, old + 1)));
         }
 
-        self.restart(opening.node);
-        self.steps.extend(opening.election());
         let read = operations.templates[operations.templates.len() - 1];
-        self.steps.extend(opening.invoke(opening.node, read));
+        for _ in 0..self.restarts_left.min(2) {
+            self.restart(opening.node);
+            self.steps.extend(opening.election());
+            self.steps.extend(opening.invoke(opening.node, read));
+        }
     }
 
     /// Writes without one follower, and restarts another. The one that has missed the write then tries to lead without the

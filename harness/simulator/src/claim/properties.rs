@@ -54,17 +54,18 @@ impl SearchSummary<'_> {
             };
             add(name, meaning, explored.histories as u64);
         }
-        if let Some(operation) = &self.budget.finally {
-            let (name, outcome) = match self.subject {
-                Subject::Program => ("convergence", "all nodes agree".to_owned()),
-                _ => (LIVENESS, format!("`{operation}` completes")),
-            };
-            let meaning = format!("{outcome} once the faults end");
-            add(
-                name,
-                &meaning,
-                self.explored.healed.max(explored.fair_states) as u64,
-            );
+
+        let ends = explored.healed.max(explored.fair_states) as u64;
+        match (&self.budget.finally, self.subject) {
+            (_, Subject::Program) => {
+                add("convergence", "all nodes agree once the faults end", ends)
+            }
+            (Some(operation), _) => add(
+                LIVENESS,
+                &format!("`{operation}` completes once the faults end"),
+                ends,
+            ),
+            (None, _) => {}
         }
         (rows, unchecked)
     }

@@ -122,6 +122,7 @@ fn doubts_of(attempt: &Attempt, results: &Results) -> Vec<Doubt> {
     let reordered = explored.reordered_writes;
     doubts.extend(reordered.map(|reordered| Limit::WritesNotReordered { reordered }.into()));
     if explored.are_histories_undecided
+        && attempt.unanswered().is_empty()
         && results.all().all(|it| it.explored.history_model.is_none())
     {
         doubts.push(Limit::HistoriesUndecided.into());

@@ -91,11 +91,7 @@ impl Conclusion<'_> {
                 report.add_fact("sometimes", format!("“{}”, within {flags}", witness.name));
             }
         }
-        if let Some(limit) = results
-            .limit
-            .as_ref()
-            .filter(|it| !report.headline.contains(*it))
-        {
+        if let Some(limit) = &results.limit {
             report.add_fact(
                 "stopped",
                 format!("{limit}, so another machine may search more or less"),

@@ -69,6 +69,21 @@ fn every_node_must_answer_also_after_a_restart() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn a_program_that_stores_must_survive_restarts_without_being_asked_to() {
+    let (place, flags) = (place(), format!("{REGISTER} --nodes 1 --deep-states 1"));
+    for (mode, code, text) in [
+        ("", 0, "nodes crash between inputs"),
+        ("read-only-later", 2, "no write succeeded after a restart"),
+        ("empties-file", 1, "a random run"),
+    ] {
+        explore(&place, &flags, &format!("durable one-key {mode}"))
+            .with(code)
+            .says(text);
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn the_default_clients_need_every_operation_and_a_second_key() {
     let (place, flags) = (place(), "-w lin-kv --nodes 1 --timeouts 0 --budget 10m");
     explore(&place, flags, "volatile").with(1);
@@ -110,7 +125,9 @@ fn services_give_every_answer_that_they_may_and_have_no_faults() {
 #[test]
 fn nodes_must_converge_after_a_lost_message() {
     let (place, flags) = (place(), "-w g-set --nodes 2 --timeouts 0 --client 'add 1'");
-    explore(&place, flags, "gossips-always").with(0);
+    explore(&place, flags, "gossips-always")
+        .with(0)
+        .says("convergence holds");
     explore(&place, flags, "gossips-once").with(1);
     place.run("replay -v").with(1).says("lose n");
 }
@@ -167,6 +184,13 @@ fn the_next_command_keeps_the_clients_that_the_program_serves() {
     let passed = explore(&place, &format!("{REGISTER} --nodes 1"), "volatile one-key").with(0);
     let (_, next) = passed.out.split_once("next       tribunal ").unwrap();
     place.run(next.trim()).with(0);
+
+    let refused = explore(
+        &place,
+        "-w lin-kv --nodes 1 --timeouts 0",
+        "volatile one-key",
+    );
+    assert!(!refused.with(2).out.contains("--budget"));
 }
 
 #[needs(python3, ptrace)]

@@ -11,6 +11,8 @@ value = None
 if os.path.exists(path):
     with open(path) as file:
         value = int(file.read())
+    if "empties-file" in flags:
+        os.remove(path)
 has_restarted = value is not None
 me, count, waiting = "", 0, {}
 elements: set[int] = set()
