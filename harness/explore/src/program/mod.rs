@@ -126,10 +126,7 @@ pub(super) fn run(
         notes: Vec::new(),
     };
 
-    let (mut plan, clients) = (
-        plan_of(options, codec.name, open.clone()),
-        open.clients.remove(0),
-    );
+    let mut plan = plan_of(options, codec.name, open.clone());
     let opening = opening(&mut program.explorer, &open, &plan, &mut watcher);
     if let Some(open) = &mut plan.open {
         open.opening.clone_from(&opening);
@@ -138,7 +135,7 @@ pub(super) fn run(
 
     if let Some(failed) = &mut results.failed {
         let flags = match failed {
-            Failed::Sample(run) => Some(flags_after(run, &clients, opening.as_ref())),
+            Failed::Sample(run) => Some(flags_after(run, &open.clients[0], opening.as_ref())),
             _ => failed
                 .attempt()
                 .filter(|_| plan.open.is_some())

@@ -41,8 +41,8 @@ const SNAPSHOT_COST: usize = 600;
 /// The prefixes whose uses are counted, before the count begins again.
 const COUNTED_MAX: usize = 8_192;
 
-/// The checkpoints of all nodes' largest worlds, and those of all worlds. Each has the pages that its node has written since
-/// the one before: for Python, less than a megabyte.
+/// The nodes share this many checkpoints, and no world has more than a node's share. If all worlds together have more than
+/// the second number, the oldest world ends. A checkpoint of Python takes less than a megabyte.
 const CHECKPOINTS: usize = 600;
 const CHECKPOINTS_MAX: usize = 800;
 

@@ -1,12 +1,14 @@
 //! Watches a search: shows its progress, and applies the limits of time and memory.
 
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::machine::resident_bytes;
 use tribunal_engine::util::quantity::{counted, grouped, size};
 use tribunal_report::exit::interrupted;
-use tribunal_report::progress::now;
+#[cfg(feature = "cli")]
+use tribunal_report::progress::Progress;
 
 /// The time between two checks of a search.
 const TICK: Duration = Duration::from_millis(10);
@@ -14,8 +16,9 @@ const TICK: Duration = Duration::from_millis(10);
 /// Watches a search and decides when it must end: after Ctrl-C, after this time, or when the process uses this much
 /// memory.
 pub struct Watcher {
-    progress: tribunal_report::progress::Progress,
-    began: Instant,
+    #[cfg(feature = "cli")]
+    progress: Progress,
+    clock: Deadline,
     time: Duration,
     memory: usize,
     /// The settings that raise those limits.
@@ -29,31 +32,34 @@ pub struct Watcher {
     /// The beginning of each line of progress: `search 12/39: `.
     label: String,
     /// The time of the first look at a search, and its generated states then, which may come from a checkpoint.
-    first_look: Option<(Instant, usize)>,
+    first_look: Option<(Duration, usize)>,
 }
 
 impl Watcher {
-    /// Starts the clock.
+    /// Starts the clock of a command.
+    #[cfg(feature = "cli")]
     pub fn new(quiet: bool, time: Duration, memory: usize) -> Self {
         Self {
-            progress: tribunal_report::progress::Progress::without_end(quiet),
-            began: now(),
+            progress: Progress::without_end(quiet),
+            settings: ["--budget", "--max-memory"],
+            ..Self::of_test(time, memory)
+        }
+    }
+
+    /// Starts the clock of a `#[test]`, which shows no progress.
+    pub fn of_test(time: Duration, memory: usize) -> Self {
+        Self {
+            #[cfg(feature = "cli")]
+            progress: Progress::Quiet,
+            clock: Deadline::in_time(time),
             time,
             memory,
-            settings: ["--budget", "--max-memory"],
+            settings: ["`.time(…)`", "`.memory(…)`"],
             reached: None,
             peak_bytes: 0,
             has_peers: false,
             label: String::new(),
             first_look: None,
-        }
-    }
-
-    /// Returns the watcher of a `#[test]`, which shows no progress.
-    pub fn of_test(time: Duration, memory: usize) -> Self {
-        Self {
-            settings: ["`.time(…)`", "`.memory(…)`"],
-            ..Self::new(true, time, memory)
         }
     }
 
@@ -65,7 +71,8 @@ impl Watcher {
 
     /// Grants the whole time again.
     pub fn restart_clock(&mut self) {
-        self.began = now();
+        self.clock = Deadline::in_time(self.time);
+        self.first_look = None;
         self.reached = None;
     }
 
@@ -75,9 +82,10 @@ impl Watcher {
             return self.wait("waiting for the other workers");
         }
 
-        let (since, before) = *self.first_look.get_or_insert((now(), search.generated));
+        let now = self.clock.elapsed();
+        let (since, before) = *self.first_look.get_or_insert((now, search.generated));
         let generated = search.generated.saturating_sub(before);
-        let rate = generated as f64 / since.elapsed().as_secs_f64().max(0.001);
+        let rate = generated as f64 / (now - since).as_secs_f64().max(0.001);
         self.wait(&format!(
             "{}, {} queued, depth {}, {} states/s",
             counted(search.distinct as u64, "state"),
@@ -94,7 +102,12 @@ impl Watcher {
     }
 
     /// Shows this progress. Returns why the search must end, if it must.
+    #[cfg_attr(
+        not(feature = "cli"),
+        expect(unused_variables, reason = "a test shows no progress")
+    )]
     pub fn check(&mut self, progress: &str) -> Option<String> {
+        #[cfg(feature = "cli")]
         self.progress.tick(&format!("{}{progress}", self.label));
         self.limit()
     }
@@ -118,7 +131,7 @@ impl Watcher {
             return Some("the search was interrupted".to_owned());
         }
 
-        if self.began.elapsed() >= self.time {
+        if self.clock.is_over() {
             return Some(format!(
                 "the time limit of {:.0?} was reached ({time})",
                 self.time
@@ -137,6 +150,7 @@ impl Watcher {
 
     /// Removes the line of progress.
     pub fn finish(&self) {
+        #[cfg(feature = "cli")]
         self.progress.finish();
     }
 }

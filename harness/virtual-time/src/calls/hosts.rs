@@ -35,9 +35,16 @@ impl Supervisor {
         Ok(())
     }
 
-    fn refuse_checkpoint(&mut self, why: &std::io::Error) -> Errno {
-        log!(self, Debug, "cannot use a checkpoint: {why}");
-        Errno::EOPNOTSUPP
+    /// Saves or rewinds to a checkpoint. The program gets only a number, so the reason for a failure is logged.
+    fn try_checkpoint(
+        &mut self,
+        action: fn(&mut Self, i32) -> std::io::Result<()>,
+        fork: i32,
+    ) -> Result<(), Errno> {
+        action(self, fork).map_err(|why| {
+            log!(self, Debug, "cannot use a checkpoint: {why}");
+            Errno::EOPNOTSUPP
+        })
     }
 
     /// Carries out an order that a program has written to the file.
@@ -86,12 +93,8 @@ impl Supervisor {
             }
             Order::FindDeadline(within) => _ = self.await_deadline(within)?,
             Order::Ask(question) => self.question = Some(question),
-            Order::Checkpoint(fork) => self
-                .save_checkpoint(fork)
-                .map_err(|why| self.refuse_checkpoint(&why))?,
-            Order::Rewind(fork) => self
-                .rewind(fork)
-                .map_err(|why| self.refuse_checkpoint(&why))?,
+            Order::Checkpoint(fork) => self.try_checkpoint(Self::save_checkpoint, fork)?,
+            Order::Rewind(fork) => self.try_checkpoint(Self::rewind, fork)?,
             Order::DropCheckpoint(id) => self.drop_checkpoint(id),
             Order::Carried {
                 from,

@@ -2,11 +2,12 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::Result;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
+use tribunal_engine::util::deadline::Deadline;
 use tribunal_exploration::{Cut, SearchOptions, Strategy};
-use tribunal_report::progress::now;
 
 use super::open::{Kind, Raised};
 use super::{
@@ -66,7 +67,7 @@ impl Plan {
     /// # Errors
     /// If the bounds do not fit the target, or it cannot be run.
     pub fn run(&self, target: &mut impl Target, watcher: &mut Watcher) -> Result<Results> {
-        let (began, open) = (now(), self.open.as_ref());
+        let (clock, open) = (Deadline::in_time(Duration::MAX), self.open.as_ref());
         let mut planner = Planner {
             plan: self,
             target,
@@ -97,7 +98,7 @@ impl Plan {
 
         planner.watcher.finish();
         Ok(Results {
-            elapsed: began.elapsed(),
+            elapsed: clock.elapsed(),
             peak_bytes: planner.watcher.peak_bytes,
             ..planner.results
         })

@@ -18,9 +18,9 @@ pub enum Growth {
     /// For example, n2 votes for n1 and misses its first append. No whole exchange leads there, and only there can n2 be
     /// caught voting twice. Such losses multiply the states, so the verdict does not wait for all of them.
     Broken,
-    /// A hand-written search beside the main one. If it `must_answer`, a pass needs its clients to be answered.
+    /// A hand-written search beside the main one.
     Side {
-        /// See above.
+        /// True if a pass needs its clients to be answered.
         must_answer: bool,
     },
     /// A search within [open bounds](super::OpenBounds).

@@ -37,7 +37,7 @@ impl Target for Counter {
         self.searches.push(request.clone());
         self.work += spent;
         if Some(self.searches.len()) == self.time_ends_after {
-            *watcher = Watcher::new(true, Duration::ZERO, usize::MAX);
+            *watcher = Watcher::of_test(Duration::ZERO, usize::MAX);
         }
 
         let mut explored = Exploration {
@@ -107,7 +107,7 @@ fn open() -> OpenBounds {
 
 fn run(plan: &Plan, target: &mut Counter) -> (Results, Answer) {
     let results = plan
-        .run(target, &mut Watcher::new(true, Duration::MAX, usize::MAX))
+        .run(target, &mut Watcher::of_test(Duration::MAX, usize::MAX))
         .unwrap();
     let Ok(conclusion) = Conclusion::of::<Infallible>(plan, &results, &[], |_| Ok(()));
     let answer = conclusion.decision.status.answer();
