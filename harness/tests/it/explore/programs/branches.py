@@ -12,7 +12,7 @@ import time
 flags = sys.argv[1:]
 os.chdir("/tmp" if "tmp" in flags else os.environ["TRIBUNAL_NODE_DIR"])
 log = os.open("log", os.O_RDWR | os.O_CREAT)
-writes = []
+writes: list[int] = []
 shared = mmap.mmap(-1, 1) if "shared" in flags else bytearray(1)
 if "lock" in flags:
     fcntl.flock(log, fcntl.LOCK_EX)
@@ -20,7 +20,7 @@ if "thread" in flags:
     threading.Thread(target=threading.Event().wait, daemon=True).start()
 
 
-def write(value):
+def write(value: int) -> None:
     global log
     if "rotate" in flags:
         os.remove("log")
@@ -38,7 +38,7 @@ def write(value):
     os.replace("new", "state")
 
 
-def check():
+def check() -> None:
     for name in ["log", "state"][: 1 + bool(writes)]:
         with open(name, "rb") as file:
             assert file.read() == bytes(writes), name
