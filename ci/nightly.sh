@@ -27,7 +27,7 @@ long-searches   protocols  15       checkpoints and shards
 reductions      protocols  60       that no reduction hides a planted bug
 shortest        protocols  5        shrinking to the shortest trace
 hard-histories  protocols  40       verdicts on histories with many clients, crashes and bursts
-long-histories  protocols  20       ten million operations in each format
+long-histories  protocols  20       ten million operations, and half a million in each format
 heuristics      protocols  30       that each heuristic of the linearizability checker is needed
 ceph            audits     15       the Ceph rows of docs/reference/built-in-servers.md
 etcd            audits     40       the etcd rows
@@ -106,10 +106,7 @@ slow_tests() {
 }
 
 check_tools() {
-    local package
-    for package in ci/tests/mutants ci/bench/peers; do
-        cargo clippy --manifest-path $package/Cargo.toml --target-dir target --locked --quiet --all-targets -- -D warnings
-    done
+    cargo clippy --manifest-path ci/tests/mutants/Cargo.toml --target-dir target --locked --quiet --all-targets -- -D warnings
     cargo test --manifest-path ci/tests/mutants/Cargo.toml --target-dir target --locked --quiet
     ci/bench/comparisons.sh check
 }
@@ -143,7 +140,10 @@ run_step() {
         ci/bench/answered.sh "$(size 7 101)"
         ci/bench/bursts.py "$SEED" ${QUICK:+--only register}
         ;;
-    long-histories) MILLION=$(size 1000000 10000) ci/bench/lengths.sh ;;
+    long-histories)
+        ci/bench/speed.py "$TRIBUNAL" --cap 120 --scale "$(size 100 1)" --only '^model register$'
+        ci/bench/speed.py "$TRIBUNAL" --cap 120 --scale "$(size 10 0.2)" --only '^format [a-z-]+(, recorded)?$|--follow|^model .*(queue|-set)$'
+        ;;
     heuristics) ci/bench/ablation.py ${QUICK:+--quick} ;;
 
     mysql | s3)

@@ -1,4 +1,4 @@
-// Checks a file of key-value operations with Porcupine, as the baseline of records.py.
+// Checks a file of key-value operations with Porcupine, as the baseline of speed.py.
 package main
 
 import (

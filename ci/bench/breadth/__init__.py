@@ -1,0 +1,1 @@
+"""The inputs, rows and measurements of speed.py."""
