@@ -8,7 +8,6 @@ use crate::event::{Event, EventRecord, FunctionId, Kind, Process};
 use crate::history::{History, NO_PAIR, Remark};
 use crate::order::Order;
 use crate::rule::RuleBroken;
-use crate::value::{ValueId, Values};
 
 /// Whether a process may invoke another operation after one of its operations ended in `info`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -154,11 +153,6 @@ impl HistoryBuilder {
         let line = record.line;
         let (event, remark) = self.history.interned(record, function);
         self.push_event(event, remark, line)
-    }
-
-    /// Takes over the values of a block. Returns their ids here, by their positions in the block.
-    pub(crate) fn absorb(&mut self, values: Values) -> Vec<ValueId> {
-        self.history.values.absorb(values)
     }
 
     /// Reserves space for this many more events.

@@ -12,7 +12,7 @@ impl Value {
     /// Those of `serde_json`.
     pub fn from_json(json: &[u8]) -> serde_json::Result<Self> {
         let value = serde_json::from_slice(json)?;
-        Ok(exact(json).unwrap_or(value))
+        Ok(ExactNumbers::of(json).map_or(value, |mut reader| reader.value()))
     }
 }
 
@@ -23,18 +23,13 @@ impl Value {
 /// Those of `serde_json`.
 pub(crate) fn event(json: &[u8]) -> serde_json::Result<EventRecord> {
     let event = serde_json::from_slice(json)?;
-    let Some(Value::Map(fields)) = exact(json) else {
+    let Some(mut reader) = ExactNumbers::of(json) else {
         return Ok(event);
     };
-    let name = |name: &Value| name.as_name().unwrap_or_default().to_owned();
-    let fields = fields.iter().map(|(key, value)| (name(key), value.clone()));
-    Ok(EventRecord::from_fields(fields).unwrap_or(event))
-}
 
-/// Reads a text that serde_json has accepted, if it contains numbers that serde_json may round.
-fn exact(json: &[u8]) -> Option<Value> {
-    let rest = str::from_utf8(json).ok()?;
-    has_long_number(json).then(|| ExactNumbers { rest }.value())
+    reader.skip();
+    let fields = reader.inside(|reader| (reader.string(), reader.value()));
+    Ok(EventRecord::from_fields(fields).unwrap_or(event))
 }
 
 /// Returns whether a text may contain a float, or an integer with more digits than surely fit 64 bits.
@@ -53,6 +48,12 @@ struct ExactNumbers<'a> {
 }
 
 impl<'a> ExactNumbers<'a> {
+    /// Begins to read a text that serde_json has accepted, if it contains numbers that serde_json may round.
+    fn of(json: &'a [u8]) -> Option<Self> {
+        let rest = str::from_utf8(json).ok()?;
+        has_long_number(json).then_some(Self { rest })
+    }
+
     /// Takes this many bytes.
     fn take(&mut self, length: usize) -> &'a str {
         let (taken, rest) = self.rest.split_at(length.min(self.rest.len()));

@@ -218,6 +218,16 @@ pub(crate) fn transfer(fields: &mut Vec<(String, Value)>) -> Option<Value> {
     Some(Value::map(value))
 }
 
+/// Returns the role that a field of an event may have, and its rank. A usual name has the best rank, which is 0.
+pub(crate) fn role_in_event(name: &str) -> Option<(FieldRole, usize)> {
+    if is_of_kind(name) {
+        return Some((FieldRole::Type, 0));
+    }
+
+    let is_usual = UsualFields::default().field(name).is_some();
+    FieldRole::of(name).map(|(role, rank)| (role, if is_usual { 0 } else { rank + 1 }))
+}
+
 /// Returns whether a field with this name may say whether an operation begins or ends.
 fn is_of_kind(name: &str) -> bool {
     let name = name.to_ascii_lowercase();

@@ -1,13 +1,16 @@
 //! Histories: events in the order in which they happened, each completion paired with its invocation.
 
-use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
 
+use rustc_hash::FxHashSet;
+
 use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::{Event, EventRecord, FunctionId, Kind, Process};
+use crate::extras::{ExtraId, Extras};
 use crate::invocations::Invocations;
+use crate::packed::Packed;
 use crate::rule::RuleBroken;
 use crate::value::{Value, ValueId, Values};
 
@@ -60,23 +63,24 @@ pub struct History {
     pub(crate) remarks: Vec<(u32, Remark)>,
     pub(crate) functions: Vec<Arc<str>>,
     pub(crate) values: Values,
+    pub(crate) extras: Extras,
     pub(crate) is_untimed: bool,
 }
 
-/// Details that few events have.
+/// Details that an event may have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Remark {
     /// Why the operation failed, or why its outcome is unknown.
     pub(crate) error: ValueId,
     /// Fields that the format has and this crate does not, as a map or nil.
-    pub(crate) extra: ValueId,
+    pub(crate) extra: ExtraId,
 }
 
 impl Remark {
     /// No remark.
     pub(crate) const NONE: Self = Self {
         error: ValueId::NIL,
-        extra: ValueId::NIL,
+        extra: ExtraId::NONE,
     };
 }
 
@@ -218,7 +222,7 @@ impl History {
             key: self.value(event.key),
             value: self.value(event.value),
             error: self.value(remark.error),
-            extra: self.value(remark.extra),
+            extra: self.extras.get(remark.extra).value(),
         }
     }
 
@@ -234,7 +238,7 @@ impl History {
             .with(intern(record.key), intern(record.value));
         let remark = Remark {
             error: intern(record.error),
-            extra: intern(record.extra),
+            extra: self.extras.add(&record.extra),
         };
         (event, remark)
     }
@@ -242,37 +246,35 @@ impl History {
     /// Returns a field that the event's format has and this crate does not, given its name in that format.
     pub fn other_field(&self, position: usize, name: &str) -> Option<Value> {
         let remark = remark_of(&self.remarks, u32::try_from(position).ok()?);
-        let Value::Map(fields) = self.value(remark.extra) else {
-            return None;
-        };
-        let mut fields = fields.iter();
+        let mut fields = self.extras.get(remark.extra).entries();
         let found = fields.find(|(other, _)| other.as_name() == Some(name));
-        found.map(|(_, value)| value.clone())
+        found.map(|(_, value)| value.value())
+    }
+
+    /// Returns such fields of the events at ascending positions, each as a map or nil.
+    pub(crate) fn extras_at(
+        &self,
+        positions: impl Iterator<Item = usize>,
+    ) -> impl Iterator<Item = Packed<'_>> {
+        let mut remarks = self.remarks.iter().peekable();
+        positions.map(move |position| {
+            while remarks.next_if(|it| (it.0 as usize) < position).is_some() {}
+            let remark = remarks.peek().filter(|it| it.0 as usize == position);
+            remark.map_or(Packed::NIL, |it| self.extras.get(it.1.extra))
+        })
     }
 
     /// Returns the names of all such fields in clients' events, sorted.
     pub fn other_fields(&self) -> Vec<Value> {
-        let is_of_client = |position: u32| {
-            let event = self.events.get(position as usize);
-            event.is_some_and(|event| event.process() != Process::Nemesis)
-        };
         let remarks = self.remarks.iter();
-        let extras = remarks
-            .filter(|(position, remark)| remark.extra != ValueId::NIL && is_of_client(*position));
-        let mut extras: Vec<_> = extras.map(|(_, remark)| remark.extra).collect();
-        extras.sort_unstable();
-        extras.dedup();
+        let remarks = remarks.filter(|it| self.events[it.0 as usize].process() != Process::Nemesis);
+        let fields = remarks.flat_map(|(_, remark)| self.extras.get(remark.extra).entries());
+        let names = FxHashSet::from_iter(fields.filter(|it| !it.1.is_nil()).map(|it| it.0));
 
-        let mut names = BTreeSet::new();
-        for extra in extras {
-            if let Value::Map(fields) = self.value(extra) {
-                let filled = fields
-                    .iter()
-                    .filter(|(name, value)| !value.is_nil() && name.as_name() != Some(CONFIRMED));
-                names.extend(filled.map(|(name, _)| name.clone()));
-            }
-        }
-        names.into_iter().collect()
+        let mut names = Vec::from_iter(names.into_iter().map(Packed::value));
+        names.retain(|name| name.as_name() != Some(CONFIRMED));
+        names.sort();
+        names
     }
 
     /// Returns all events as records, in order.

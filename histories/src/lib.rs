@@ -9,6 +9,7 @@ pub mod builder;
 pub mod digest;
 pub mod event;
 mod exact;
+mod extras;
 mod fields;
 #[cfg(feature = "files")]
 #[doc(hidden)]

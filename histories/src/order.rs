@@ -107,9 +107,9 @@ pub(crate) fn settle(
     // Both events of an operation are on one line, so only the times show which operations overlapped.
     if form == LineKind::Operations {
         let order = by_time(&history.events);
-        let (history, lines) = permuted(history, &lines, &order);
+        let (history, lines) = permuted(history, lines, &order);
         let order = closed(&history.events, |_| true);
-        let (mut history, lines) = permuted(history, &lines, &order);
+        let (mut history, lines) = permuted(history, lines, &order);
         one_at_a_time(&mut history);
         return Ok((history, lines, None));
     }
@@ -254,20 +254,18 @@ pub(crate) fn disorder(events: &[Event], lines: &[u32]) -> Option<Disorder> {
 /// Returns the positions of the events, sorted by time. Events of equal time stay in the order of the file.
 fn by_time(events: &[Event]) -> Vec<u32> {
     let mut last = 0;
-    let times: Vec<u64> = events
-        .iter()
-        .map(|event| {
-            // An event without a time gets the time of the event before it.
-            last = event.time_ns().unwrap_or(last);
-            last
-        })
-        .collect();
-    let mut order: Vec<u32> = (0..).take(events.len()).collect();
-    if times.is_sorted_by(|one, next| one >= next) {
+    let times = events.iter().map(|event| {
+        // An event without a time gets the time of the event before it.
+        last = event.time_ns().unwrap_or(last);
+        last
+    });
+
+    let mut order: Vec<(u64, u32)> = times.zip(0..).collect();
+    if order.is_sorted_by(|one, next| one.0 >= next.0) {
         order.reverse();
     }
-    order.sort_by_key(|index| times[*index as usize]);
-    order
+    order.sort_by_key(|(time, _)| *time);
+    order.into_iter().map(|(_, index)| index).collect()
 }
 
 /// Builds the history again with its events in another order, which checks the rules again.
@@ -326,9 +324,9 @@ pub(crate) fn closed(events: &[Event], overlap: impl Fn(&[Event]) -> bool) -> Ve
 }
 
 /// Puts the events, and their lines, in another order.
-fn permuted(history: History, lines: &[u32], order: &[u32]) -> (History, Vec<u32>) {
+fn permuted(history: History, lines: Vec<u32>, order: &[u32]) -> (History, Vec<u32>) {
     if order.is_sorted() {
-        return (history, lines.to_vec());
+        return (history, lines);
     }
 
     let lines = order.iter().map(|index| lines[*index as usize]).collect();

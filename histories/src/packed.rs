@@ -162,7 +162,8 @@ fn known(name: &[u8]) -> Option<u8> {
     Some(index as u8)
 }
 
-fn pack_text(text: &str, bytes: &mut Vec<u8>) {
+#[inline]
+pub(crate) fn pack_text(text: &str, bytes: &mut Vec<u8>) {
     pack_name((KNOWN_TEXT, TEXT), text, bytes);
 }
 
@@ -195,13 +196,19 @@ pub(crate) fn open_list(bytes: &mut Vec<u8>) -> usize {
     open(LIST, bytes)
 }
 
+/// The same for a map. Its keys must be sorted.
+#[inline]
+pub(crate) fn open_map(bytes: &mut Vec<u8>) -> usize {
+    open(MAP, bytes)
+}
+
 #[inline]
 fn open(tag: u8, bytes: &mut Vec<u8>) -> usize {
     bytes.extend([tag, 0]);
     bytes.len()
 }
 
-/// Ends the list that began at `begin`.
+/// Ends the collection that began at `begin`.
 ///
 /// # Panics
 ///
@@ -306,6 +313,23 @@ impl<'a> Packed<'a> {
         is_collection.then(|| PackedItems(self.body()))
     }
 
+    /// Returns whether this is a list whose first item is a list.
+    pub(crate) fn is_list_of_lists(self) -> bool {
+        self.0.first() == Some(&LIST) && self.body().first() == Some(&LIST)
+    }
+
+    /// Returns the keys and values of a map. Any other value has none.
+    #[inline]
+    pub(crate) fn entries(self) -> impl Iterator<Item = (Self, Self)> {
+        let mut items = PackedItems(if self.is_map() { self.body() } else { &[] });
+        std::iter::from_fn(move || Some((items.next()?, items.next()?)))
+    }
+
+    #[inline]
+    pub(crate) fn is_map(self) -> bool {
+        self.0.first() == Some(&MAP)
+    }
+
     /// Returns whether this is a text that meets a condition, or contains one in its lists and sets.
     pub(crate) fn has_text(self, is_such: &dyn Fn(&str) -> bool) -> bool {
         match self.0.first() {
@@ -332,9 +356,8 @@ impl<'a> Packed<'a> {
             Some(&LIST) => Value::list(items()),
             Some(&SET) => Value::Set(items().collect()),
             Some(&MAP) => {
-                let mut items = items();
-                let entries = std::iter::from_fn(|| Some((items.next()?, items.next()?)));
-                Value::Map(entries.collect())
+                let entries = self.entries();
+                Value::Map(entries.map(|it| (it.0.value(), it.1.value())).collect())
             }
             _ => Value::Nil,
         }

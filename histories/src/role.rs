@@ -1,6 +1,7 @@
 //! Guesses what a field of an event or operation, or a column of a table, means. It goes by the names that people use:
 //! `client`, `ClientId` and `thread` all mean the process.
 
+use std::cell::RefCell;
 use std::sync::LazyLock;
 
 use rustc_hash::FxHashMap;
@@ -99,7 +100,10 @@ const NAMES: [(FieldRole, &str); 15] = [
     (FieldRole::Duration, "duration latency elapsed took dur"),
 ];
 
-/// For each name, its role and its rank, where 0 is the best.
+/// A role, its rank, where 0 is the best, and the nanoseconds of its unit.
+type Meaning = ((FieldRole, usize), Option<u64>);
+
+/// For each name, its role and its rank.
 static ROLES: LazyLock<FxHashMap<&str, (FieldRole, usize)>> = LazyLock::new(|| {
     let of_role = |(role, names): (FieldRole, &'static str)| {
         let ranked = names.split_whitespace().zip(0..);
@@ -107,6 +111,14 @@ static ROLES: LazyLock<FxHashMap<&str, (FieldRole, usize)>> = LazyLock::new(|| {
     };
     NAMES.into_iter().flat_map(of_role).collect()
 });
+
+/// The most names whose meanings a thread remembers.
+const REMEMBERED_MAX: usize = 1_024;
+
+thread_local! {
+    /// Every record of a file has the same few names.
+    static REMEMBERED: RefCell<FxHashMap<Box<str>, Option<Meaning>>> = RefCell::default();
+}
 
 /// The units with which the name of a time may end, each with its nanoseconds.
 const UNITS: [(&str, u64); 4] = [
@@ -153,7 +165,20 @@ impl FieldRole {
         )
     }
 
-    fn with_unit(name: &str) -> Option<((Self, usize), Option<u64>)> {
+    fn with_unit(name: &str) -> Option<Meaning> {
+        REMEMBERED.with_borrow_mut(|remembered| {
+            if let Some(meaning) = remembered.get(name) {
+                return *meaning;
+            }
+
+            if remembered.len() == REMEMBERED_MAX {
+                remembered.clear();
+            }
+            *remembered.entry(name.into()).or_insert(Self::guess(name))
+        })
+    }
+
+    fn guess(name: &str) -> Option<Meaning> {
         let name = normalized(name);
         if let Some(role) = ROLES.get(&*name) {
             return Some((*role, None));

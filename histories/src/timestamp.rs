@@ -53,6 +53,63 @@ pub(crate) fn read(value: &Value) -> Result<Option<u64>, ()> {
     }
 }
 
+/// Reads many dates. Most differ from the one before only in their seconds, so the rest is parsed once.
+#[derive(Default)]
+pub(crate) struct Minute<'a> {
+    /// The texts before and after the seconds of the last date, and the time at which its minute began.
+    last: Option<(&'a str, &'a str, u64)>,
+}
+
+impl<'a> Minute<'a> {
+    /// Reads a text as [`read`] does.
+    #[inline]
+    pub(crate) fn read(&mut self, text: &'a str) -> Option<u64> {
+        if let Some((before, zone, began)) = self.last
+            && let Some((elapsed, rest)) = text.strip_prefix(before).and_then(seconds)
+            && rest == zone
+        {
+            return Some(began + elapsed).filter(|moment| *moment < FRACTION);
+        }
+
+        let moment = read(&Value::text(text)).ok()??;
+        self.last = text.match_indices(':').nth(1).and_then(|(colon, _)| {
+            let (before, after) = text.split_at(colon + 1);
+            let (elapsed, zone) = seconds(after)?;
+            Some((before, zone, moment.checked_sub(elapsed)?))
+        });
+        Some(moment)
+    }
+}
+
+/// Reads the seconds of a date, such as `19.037`, in nanoseconds. Also returns the zone that follows them.
+#[inline]
+fn seconds(text: &str) -> Option<(u64, &str)> {
+    let (whole, length) = match *text.as_bytes() {
+        [tens @ b'0'..=b'5', ones @ b'0'..=b'9', ref rest @ ..] => {
+            let length = match rest {
+                [b'.' | b',', digits @ ..] => {
+                    digits.iter().take_while(|it| it.is_ascii_digit()).count()
+                }
+                _ => 0,
+            };
+            (u64::from(10 * (tens - b'0') + ones - b'0'), length)
+        }
+        _ => return None,
+    };
+    let (fraction, rest) = match length {
+        0 => (0, &text[2..]),
+        _ => (billionths(&text[3..3 + length])?, &text[3 + length..]),
+    };
+
+    // Go appends its monotonic clock, as in `m=+0.5`.
+    let zone = match rest.starts_with(' ') {
+        true => rest.split_once(" m=").map_or(rest, |(zone, _)| zone),
+        false => rest,
+    };
+    let is_zone = !zone.starts_with(|it: char| it.is_ascii_digit() || it == '.' || it == ',');
+    is_zone.then_some((whole * 1_000_000_000 + fraction, zone))
+}
+
 /// Reads a number with a negative exponent, as Python prints small times. A positive exponent means that a spreadsheet
 /// has rounded the digits away.
 fn small_number(text: &str) -> Option<Value> {
@@ -144,8 +201,12 @@ fn fraction(digits: &str) -> Option<u64> {
 
 /// Reads the digits after a decimal point, as billionths.
 fn billionths(digits: &str) -> Option<u64> {
-    let digits = digits.chars().chain("000000000".chars()).take(9);
-    digits.collect::<String>().parse().ok()
+    let mut digits = digits.bytes().chain([b'0'; 9]).take(9);
+    digits.try_fold(0, |number, digit| {
+        digit
+            .is_ascii_digit()
+            .then(|| 10 * number + u64::from(digit - b'0'))
+    })
 }
 
 /// Guesses a file's unit from the size of a number. Returns how many nanoseconds the unit has.
@@ -206,6 +267,8 @@ pub(crate) fn normalize_time_units(events: &mut [Event]) {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
     use crate::event::{FunctionId, Kind, Process};
 
@@ -255,6 +318,21 @@ mod tests {
             "2024-02-29T12:00:00+1",
         ] {
             assert_eq!(moment(&format!("\"{wrong}\"")), Err(()), "{wrong}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn a_date_does_not_depend_on_the_one_before(
+            texts in prop::collection::vec(
+                "(1970-01-01 00:00|2024-02-29T12:0[01]):[056][09]?([.,][0-9]{0,11})?(Z||\\+01:00| UTC|5| \\+0100 CET m=\\+0\\.[12])",
+                1..40,
+            )
+        ) {
+            let mut minute = Minute::default();
+            for text in &texts {
+                prop_assert_eq!(minute.read(text), read(&Value::text(text)).ok().flatten(), "{}", text);
+            }
         }
     }
 

@@ -1,11 +1,12 @@
 //! Values of operations, and a table that stores each distinct value once.
 
 use std::fmt;
-use std::hash::Hasher;
+use std::hash::BuildHasher;
 use std::hint::black_box;
+use std::mem::take;
 use std::sync::Arc;
 
-use rustc_hash::{FxHashMap, FxHasher};
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use crate::packed::{Packed, PackedItems, pack};
 
@@ -258,11 +259,24 @@ impl ValuePlace {
 pub struct Values {
     table: Vec<ValuePlace>,
     others: Vec<Value>,
-    ids: FxHashMap<Value, ValueId>,
     bytes: Vec<u8>,
-    /// The ids of packed values, by the hash of their bytes. If two values have the same hash, the second is under the
-    /// next free number.
-    packed_ids: FxHashMap<u32, ValueId>,
+    /// The ids of all values, by their hashes. If two values have the same hash, the second is under the next free
+    /// number. The table is small, and grows without a look at the values.
+    ids: FxHashMap<u32, ValueId>,
+}
+
+/// A value in the form in which a table stores it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Stored<'a> {
+    Value(&'a Value),
+    Packed(Packed<'a>),
+}
+
+impl Stored<'_> {
+    #[inline]
+    fn digest(self) -> u32 {
+        (FxBuildHasher.hash_one(self) >> 32) as u32
+    }
 }
 
 /// Returns whether a value is stored packed.
@@ -270,23 +284,13 @@ fn is_packed(value: &Value) -> bool {
     matches!(value, Value::List(items) if matches!(items.first(), Some(Value::List(_))))
 }
 
-#[inline]
-fn hash_of(bytes: &[u8]) -> u32 {
-    let mut hasher = FxHasher::default();
-    hasher.write(bytes);
-    (hasher.finish() >> 32) as u32
-}
-
 impl Default for Values {
     fn default() -> Self {
-        let mut ids = FxHashMap::default();
-        ids.insert(Value::Nil, ValueId::NIL);
         Self {
             table: vec![ValuePlace::Value(0)],
             others: vec![Value::Nil],
-            ids,
             bytes: Vec::new(),
-            packed_ids: FxHashMap::default(),
+            ids: FxHashMap::default(),
         }
     }
 }
@@ -316,19 +320,45 @@ impl Values {
         if is_packed(&value) {
             let mut bytes = Vec::new();
             pack(&value, &mut bytes);
-            return self.intern_packed(&bytes, hash_of(&bytes));
+            return self.intern_bytes(Packed::new(&bytes));
         }
 
-        if let Some(id) = self.ids.get(&value) {
-            return *id;
+        let hash = Stored::Value(&value).digest();
+        self.intern_hashed(value, hash)
+    }
+
+    #[inline]
+    fn intern_hashed(&mut self, value: Value, hash: u32) -> ValueId {
+        self.find_stored(Stored::Value(&value), hash)
+            .unwrap_or_else(|free| {
+                let id = self.append(value);
+                self.ids.insert(free, id);
+                id
+            })
+    }
+
+    /// Returns the id of a value that is given as bytes.
+    pub(crate) fn intern_bytes(&mut self, value: Packed<'_>) -> ValueId {
+        match value.is_list_of_lists() {
+            true => self.intern_packed(value, Stored::Packed(value).digest()),
+            false => self.intern(value.value()),
         }
+    }
+
+    /// Adds a value with a new id, even if the table has it already. See [`Self::append_packed`].
+    pub(crate) fn append(&mut self, value: Value) -> ValueId {
         let id = self.next_id();
 
         // There are fewer such values than ids.
         self.table.push(ValuePlace::Value(self.others.len() as u32));
-        self.others.push(value.clone());
-        self.ids.insert(value, id);
+        self.others.push(value);
         id
+    }
+
+    /// Reserves space for this many more lists of lists.
+    pub(crate) fn reserve_packed(&mut self, count: usize) {
+        self.table.reserve(count);
+        self.ids.reserve(count);
     }
 
     fn next_id(&self) -> ValueId {
@@ -340,14 +370,15 @@ impl Values {
 
     /// Returns the id of a packed list of lists, which is added if it is new.
     #[inline]
-    fn intern_packed(&mut self, bytes: &[u8], hash: u32) -> ValueId {
-        self.find_packed(bytes, hash).unwrap_or_else(|free| {
-            let id = self.next_id();
-            self.table.push(ValuePlace::packed(self.bytes.len()));
-            self.bytes.extend_from_slice(bytes);
-            self.packed_ids.insert(free, id);
-            id
-        })
+    fn intern_packed(&mut self, value: Packed<'_>, hash: u32) -> ValueId {
+        self.find_stored(Stored::Packed(value), hash)
+            .unwrap_or_else(|free| {
+                let id = self.next_id();
+                self.table.push(ValuePlace::packed(self.bytes.len()));
+                self.bytes.extend_from_slice(value.bytes());
+                self.ids.insert(free, id);
+                id
+            })
     }
 
     /// Adds the list of lists that `pack` appends, unless it returns `None`.
@@ -370,12 +401,11 @@ impl Values {
         Some((id, result))
     }
 
-    /// Returns the id of a packed value. If it is new, returns the number under which it can be stored.
+    /// Returns the id of a value. If it is new, returns the number under which it can be stored.
     #[inline]
-    fn find_packed(&self, bytes: &[u8], mut hash: u32) -> Result<ValueId, u32> {
-        while let Some(id) = self.packed_ids.get(&hash) {
-            let known = self.packed_value(self.table[id.0 as usize]);
-            if known.is_some_and(|known| known.bytes() == bytes) {
+    fn find_stored(&self, value: Stored<'_>, mut hash: u32) -> Result<ValueId, u32> {
+        while let Some(id) = self.ids.get(&hash) {
+            if self.at(self.table[id.0 as usize]) == value {
                 return Ok(*id);
             }
             hash = hash.wrapping_add(1);
@@ -383,50 +413,55 @@ impl Values {
         Err(hash)
     }
 
-    /// Returns the bytes of a value that is stored packed.
     #[inline]
-    fn packed_value(&self, stored: ValuePlace) -> Option<Packed<'_>> {
-        match stored {
-            ValuePlace::Packed { high, low } => {
-                let begin = usize::from(high) << 32 | low as usize;
-                Some(Packed::first(&self.bytes[begin..]))
-            }
-            ValuePlace::Value(_) => None,
+    fn at(&self, place: ValuePlace) -> Stored<'_> {
+        match place {
+            ValuePlace::Value(index) => Stored::Value(&self.others[index as usize]),
+            ValuePlace::Packed { high, low } => Stored::Packed(self.packed_at(high, low)),
         }
     }
 
+    #[inline]
+    fn packed_at(&self, high: u16, low: u32) -> Packed<'_> {
+        Packed::first(&self.bytes[usize::from(high) << 32 | low as usize..])
+    }
+
     /// Takes over the values of another table. Returns their ids here, by their positions there.
-    pub(crate) fn absorb(&mut self, other: Self) -> Vec<ValueId> {
-        let packed = other.table.iter().map(|stored| {
-            let bytes = other.packed_value(*stored).map_or(&[][..], Packed::bytes);
-            (bytes, hash_of(bytes))
-        });
-        let packed: Vec<_> = packed.collect();
+    pub(crate) fn absorb(&mut self, mut other: Self) -> Vec<ValueId> {
+        let hashes = Vec::from_iter(other.table.iter().map(|it| other.at(*it).digest()));
 
         // Each lookup would wait for memory. In a loop that does nothing else, the processor fetches many at once.
-        let known = packed
-            .iter()
-            .filter(|(_, hash)| self.packed_ids.contains_key(hash));
+        let known = hashes.iter().filter_map(|hash| self.ids.get(hash));
         black_box(known.count());
 
-        let ids = { other.table.iter().zip(packed) }.map(|(stored, (bytes, hash))| match *stored {
-            ValuePlace::Value(place) => self.intern(other.others[place as usize].clone()),
-            ValuePlace::Packed { .. } => self.intern_packed(bytes, hash),
-        });
-        ids.collect()
+        // The first value is nil.
+        let mut ids = vec![ValueId::NIL];
+        for (index, hash) in hashes.into_iter().enumerate().skip(1) {
+            ids.push(match other.table[index] {
+                ValuePlace::Value(place) => {
+                    self.intern_hashed(take(&mut other.others[place as usize]), hash)
+                }
+                ValuePlace::Packed { high, low } => {
+                    self.intern_packed(other.packed_at(high, low), hash)
+                }
+            });
+        }
+        ids
     }
 
     /// Returns the id of a value, if the history has it.
     pub fn find(&self, value: &Value) -> Option<ValueId> {
-        if is_packed(value) {
-            let mut bytes = Vec::new();
-            pack(value, &mut bytes);
-            return self.find_packed(&bytes, hash_of(&bytes)).ok();
-        }
-        value
-            .as_int()
-            .and_then(ValueId::inline)
-            .or_else(|| self.ids.get(value).copied())
+        let mut bytes = Vec::new();
+        let stored = match value {
+            Value::Nil => return Some(ValueId::NIL),
+            Value::Int(number) if let Some(id) = ValueId::inline(*number) => return Some(id),
+            _ if is_packed(value) => {
+                pack(value, &mut bytes);
+                Stored::Packed(Packed::new(&bytes))
+            }
+            _ => Stored::Value(value),
+        };
+        self.find_stored(stored, stored.digest()).ok()
     }
 
     /// Returns the number of values that the table holds.
@@ -447,9 +482,9 @@ impl Values {
     pub fn value(&self, id: ValueId) -> Value {
         match id.as_inline() {
             Some(number) => Value::Int(number),
-            None => match self.table[id.0 as usize] {
-                ValuePlace::Value(place) => self.others[place as usize].clone(),
-                packed => self.packed_value(packed).map_or(Value::Nil, Packed::value),
+            None => match self.at(self.table[id.0 as usize]) {
+                Stored::Value(value) => value.clone(),
+                Stored::Packed(packed) => packed.value(),
             },
         }
     }
@@ -458,7 +493,7 @@ impl Values {
     #[inline]
     pub fn packed<'a>(&'a self, id: ValueId, buffer: &'a mut Vec<u8>) -> Packed<'a> {
         if id.as_inline().is_none()
-            && let Some(packed) = self.packed_value(self.table[id.0 as usize])
+            && let Stored::Packed(packed) = self.at(self.table[id.0 as usize])
         {
             return packed;
         }

@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 
 use super::error::ReadError;
 use super::jsonl::json_error;
-use super::transactions::{SessionTransaction, all_events};
+use super::transactions::{SessionTransaction, Transactions, all_events};
 use crate::event::EventRecord;
 use crate::value::Value;
 
@@ -36,24 +36,26 @@ struct TransactionInFile {
 
 /// Reads the events of a history of dbcop.
 pub fn read(mut input: impl BufRead) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
-    all_events(move || {
-        let mut bytes = Vec::new();
-        let read = input.read_to_end(&mut bytes);
-        read.map_err(|source| ReadError::Io { line: 1, source })?;
+    all_events(move || parse(&mut input))
+}
 
-        let text = String::from_utf8(bytes).map_err(|error| {
-            let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-            ReadError::Malformed {
-                line: 1 + valid.iter().filter(|byte| **byte == b'\n').count() as u64,
-                format: "a dbcop history",
-                problem: error.utf8_error().to_string(),
-            }
-        })?;
-        match is_json(&text) {
-            true => of_json(&text),
-            false => of_text(&text),
+pub(super) fn parse(input: &mut dyn BufRead) -> Result<Transactions, ReadError> {
+    let mut bytes = Vec::new();
+    let read = input.read_to_end(&mut bytes);
+    read.map_err(|source| ReadError::Io { line: 1, source })?;
+
+    let text = String::from_utf8(bytes).map_err(|error| {
+        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        ReadError::Malformed {
+            line: 1 + valid.iter().filter(|byte| **byte == b'\n').count() as u64,
+            format: "a dbcop history",
+            problem: error.utf8_error().to_string(),
         }
-    })
+    })?;
+    match is_json(&text) {
+        true => of_json(&text),
+        false => of_text(&text),
+    }
 }
 
 /// Returns whether a text begins like a history of dbcop.
@@ -71,7 +73,7 @@ fn is_json(text: &str) -> bool {
     text.trim_start_matches(brackets).starts_with('"')
 }
 
-fn of_json(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
+fn of_json(text: &str) -> Result<Transactions, ReadError> {
     let wrong = |error: serde_json::Error| json_error(1, &error);
     let sessions = match text.trim_start().starts_with('{') {
         true => {
@@ -83,7 +85,7 @@ fn of_json(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
     };
 
     let mut newlines = memchr_iter(b'\n', text.as_bytes()).peekable();
-    let (mut line, mut all) = (1, Vec::new());
+    let (mut line, mut all) = (1, Transactions::default());
     for (session, transactions) in (0..).zip(sessions) {
         for transaction in transactions {
             // serde_json borrows each transaction from the text, so its address gives the line.
@@ -100,12 +102,12 @@ fn of_json(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
                     problem: format!("{event} is not a dbcop event; expected Read or Write"),
                 })
             });
-            all.push(SessionTransaction {
+            let transaction = SessionTransaction {
                 line,
                 session,
                 is_aborted: !committed,
-                steps: steps.collect::<Result<_, _>>()?,
-            });
+            };
+            all.push(transaction, &steps.collect::<Result<Vec<_>, _>>()?);
         }
     }
     Ok(all)
@@ -143,8 +145,8 @@ fn step_of_json(event: &Value) -> Option<Value> {
     Some(Value::list([function.into(), variable, version]))
 }
 
-fn of_text(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
-    let (mut session, mut all) = (0, Vec::new());
+fn of_text(text: &str) -> Result<Transactions, ReadError> {
+    let (mut session, mut all) = (0, Transactions::default());
     for (line, content) in (1..).zip(text.lines()) {
         let content = content.split("//").next().unwrap_or_default().trim();
         if content.starts_with('-') {
@@ -163,13 +165,13 @@ fn of_text(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
             let steps = inside
                 .split_whitespace()
                 .map(step_of_text)
-                .collect::<Option<_>>();
-            all.push(SessionTransaction {
+                .collect::<Option<Vec<_>>>();
+            let transaction = SessionTransaction {
                 line,
                 session,
                 is_aborted: after.starts_with('!'),
-                steps: steps.ok_or_else(wrong)?,
-            });
+            };
+            all.push(transaction, &steps.ok_or_else(wrong)?);
             rest = after.trim_start_matches('!').trim_start();
         }
     }

@@ -56,13 +56,12 @@ fn event_of(line: u64, text: &[u8]) -> Result<EventRecord, ReadError> {
     Ok(EventRecord { line, ..event })
 }
 
-/// Reads the event at the head of a text, which begins on this line. Returns it with what follows it, and the line of
-/// that.
-pub(super) fn event_at(text: &[u8], line: u64) -> Option<(EventRecord, &[u8], u64)> {
-    let mut items = Items::from_place(text, line, JsonPosition::Next { line });
+/// Reads the event at the head of a text. Returns it with what follows it.
+pub(super) fn event_at(text: &[u8]) -> Option<(EventRecord, &[u8])> {
+    let mut items = Items::from_place(text, 1, JsonPosition::Next { line: 1 });
     let (line, item) = items.next().ok()??;
     let event = event_of(line, item).ok()?;
-    Some((event, items.source.rest(), items.source.line()))
+    Some((event, items.source.rest()))
 }
 
 /// Where the reader is.

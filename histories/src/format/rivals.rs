@@ -9,8 +9,10 @@
 //! As one register, this has a stale read. With `path` as the key, it has none, so the caller has to compare both. A field
 //! becomes a rival by its values, whatever it is called.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::iter;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -19,11 +21,12 @@ use super::layout::{Column, Hints, Mapping};
 use super::{Loaded, Reading};
 use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::{Kind, Process};
-use crate::history::{History, Outcome};
+use crate::history::{History, Operation, Outcome};
 use crate::order::{Disorder, LineKind, Order, settle};
+use crate::packed::Packed;
 use crate::role::FieldRole;
 use crate::timestamp;
-use crate::value::Value;
+use crate::value::{Value, ValueId};
 
 /// A key may leave one read in this many unexplained, because the system may have a bug.
 const MISS_EVERY: usize = 20;
@@ -127,17 +130,18 @@ impl Rivals {
         let has_steps = history.functions().iter().any(|it| &**it == "txn");
         let may_be_key = |path: &str| !has_steps && is_free(path) && !is_metadata(path);
 
+        let plain = LazyCell::new(|| Reads::of(history, iter::repeat(0), hints, usize::MAX));
         let (mut found, mut partitions) = (Vec::new(), BTreeSet::new());
-        for (path, values) in fields_of(history, history.invocations(), &may_be_key) {
-            let objects = numbered(&values);
-            let Some(other) = objects
-                .iter()
-                .position(|it| *it > 0)
-                .filter(|_| !values.iter().all(is_server))
+        for (path, values) in fields_of(history, || history.invocations(), &may_be_key) {
+            let (objects, distinct) = numbered(&values);
+            let other = objects.iter().position(|it| *it > 0);
+            let is_unique = distinct.len() == objects.len();
+            let Some(other) = other.filter(|_| !is_unique && !distinct.into_iter().all(is_server))
             else {
                 continue;
             };
-            let may_refute = explains_reads(history, &objects, hints);
+
+            let may_refute = explains_reads(history, &objects, hints, &|| plain.misses);
             if !may_refute && !is_shared(history, &objects) {
                 continue;
             }
@@ -152,7 +156,7 @@ impl Rivals {
             }
             let quote = |index: usize| {
                 let line = history.invocations().nth(index).map_or(0, |it| lines[it]);
-                format!("{:.40} on line {line}", values[index].to_string())
+                format!("{:.40} on line {line}", values[index].value().to_string())
             };
             self.quotes
                 .insert(path, format!("is {}, and {}", quote(0), quote(other)));
@@ -222,43 +226,39 @@ impl Rivals {
 }
 
 /// Returns the fields that all of these events have, by their paths, with their values.
-fn fields_of(
-    history: &History,
-    positions: impl Iterator<Item = usize>,
+fn fields_of<'h, I: Iterator<Item = usize>>(
+    history: &'h History,
+    positions: impl Fn() -> I,
     is_wanted: &dyn Fn(&str) -> bool,
-) -> BTreeMap<String, Vec<Value>> {
-    fn visit(value: &Value, path: &str, found: &mut dyn FnMut(&str, &Value)) {
-        let Value::Map(fields) = value else {
-            if !value.is_nil() {
-                found(path, value);
-            }
-            return;
-        };
-        for (name, value) in fields.iter() {
-            match name.as_name().unwrap_or_default() {
-                name if path.is_empty() => visit(value, name, found),
-                name => visit(value, &format!("{path}.{name}"), found),
-            }
+) -> impl Iterator<Item = (String, Vec<Packed<'h>>)> {
+    let first = history.extras_at(positions()).next();
+    let mut open = Vec::from_iter(
+        first
+            .filter(|_| history.len() > 2)
+            .map(|it| (Vec::new(), it)),
+    );
+    let mut fields = BTreeMap::new();
+    while let Some((names, value)) = open.pop() {
+        for (name, value) in value.entries() {
+            open.push(([&names[..], &[name]].concat(), value));
+        }
+
+        let path = Vec::from_iter(names.iter().map(|it| it.as_name().unwrap_or_default()));
+        let path = path.join(".");
+        if !value.is_map() && !value.is_nil() && is_wanted(&path) {
+            fields.insert(path, names);
         }
     }
 
-    let mut fields: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-    for (count, position) in positions.enumerate().take_while(|_| history.len() > 2) {
-        visit(&history.record(position).extra, "", &mut |path, value| {
-            if count == 0 && is_wanted(path) {
-                fields.insert(path.to_owned(), Vec::new());
-            }
-            if let Some(values) = fields.get_mut(path) {
-                values.push(value.clone());
-            }
+    fields.into_iter().filter_map(move |(path, names)| {
+        let inner =
+            |map: Packed<'h>, name: &Packed<'h>| Some(map.entries().find(|it| it.0 == *name)?.1);
+        let values = history.extras_at(positions()).map(|extra| {
+            let value = names.iter().try_fold(extra, inner);
+            value.filter(|it| !it.is_map() && !it.is_nil())
         });
-
-        fields.retain(|_, values| values.len() == count + 1);
-        if fields.is_empty() {
-            break;
-        }
-    }
-    fields
+        Some((path, values.collect::<Option<_>>()?))
+    })
 }
 
 fn client_events(history: &History) -> impl Iterator<Item = usize> {
@@ -275,7 +275,12 @@ fn timing_fields(
     if options.order == Order::File || history.is_untimed() || has_times() {
         return BTreeMap::new();
     }
-    fields_of(history, client_events(history), is_free)
+
+    let fields = fields_of(history, || client_events(history), is_free);
+    let unpacked = |values: Vec<Packed<'_>>| values.into_iter().map(Packed::value).collect();
+    fields
+        .map(|(path, values)| (path, unpacked(values)))
+        .collect()
 }
 
 /// Reads a time in an unknown form, such as `10:00:01.008` or `1008ms`, as the number that its digits make.
@@ -327,7 +332,7 @@ fn sorted_by(loaded: &Loaded, values: &[Value], options: BuildOptions) -> Option
 }
 
 /// Returns whether a value looks like `n2`, `node-2` or `10.0.0.2:7000`.
-fn is_server(value: &Value) -> bool {
+fn is_server(value: Packed<'_>) -> bool {
     value.as_name().is_some_and(|text| {
         let stem = text.trim_end_matches(|it: char| it.is_ascii_digit());
         stem.len() < text.len()
@@ -335,53 +340,70 @@ fn is_server(value: &Value) -> bool {
     })
 }
 
-/// Numbers values in the order in which they first appear.
-fn numbered(values: &[Value]) -> Vec<usize> {
-    let mut numbers = BTreeMap::new();
-    let number = |value| {
-        let next = numbers.len();
-        *numbers.entry(value).or_insert(next)
+/// Numbers values in the order in which they first appear. Also returns the distinct ones.
+fn numbered<'h>(values: &[Packed<'h>]) -> (Vec<u32>, Vec<Packed<'h>>) {
+    let (mut numbers, mut distinct) = (FxHashMap::default(), Vec::new());
+    let number = |value: &Packed<'h>| {
+        *numbers.entry(*value).or_insert_with(|| {
+            distinct.push(*value);
+            distinct.len() as u32 - 1
+        })
     };
-    values.iter().map(number).collect()
+    (values.iter().map(number).collect(), distinct)
 }
 
 /// Returns whether objects have many operations each, and are not private to clients, unlike ids of requests or owners.
-fn is_shared(history: &History, objects: &[usize]) -> bool {
+fn is_shared(history: &History, objects: &[u32]) -> bool {
     const OPERATIONS_MIN: usize = 4;
 
-    let count = objects.iter().max().map_or(0, |it| it + 1);
-    let uses = || history.operations().map(|it| it.process).zip(objects);
-    let (pairs, clients) = (
-        FxHashSet::from_iter(uses()),
-        FxHashSet::from_iter(uses().map(|it| it.0)),
-    );
-    count * OPERATIONS_MIN <= objects.len() && (pairs.len() > count || clients.len() == 1)
+    let count = objects.iter().max().map_or(0, |it| *it as usize + 1);
+    if count * OPERATIONS_MIN > objects.len() {
+        return false;
+    }
+
+    let clients = || history.operations().map(|it| it.process);
+    let (first, mut owners) = (clients().next(), vec![None; count]);
+    let mut uses = clients().zip(objects);
+    uses.any(|(client, object)| *owners[*object as usize].get_or_insert(client) != client)
+        || clients().all(|it| Some(it) == first)
 }
 
-/// Returns whether reads behave as if each operation were about its object.
-fn explains_reads(history: &History, objects: &[usize], hints: &Hints) -> bool {
-    let (keyed, plain) = (
-        Reads::of(history, objects, hints),
-        Reads::of(history, &vec![0; objects.len()], hints),
-    );
+/// Returns whether reads behave as if each operation were about its object. `plain` returns the misses without objects.
+fn explains_reads(
+    history: &History,
+    objects: &[u32],
+    hints: &Hints,
+    plain: &dyn Fn() -> usize,
+) -> bool {
+    let classes = classes(history, hints);
+    let is_read = |it: &Operation| classes[it.function.number()] == Class::Read;
+    let reads = history.operations().filter(is_read);
+    let count = reads.filter(|it| it.outcome == Outcome::Ok).count();
 
-    let mut own = FxHashMap::default();
-    let mut uses = history.operations().zip(objects);
-    let varies_in_client =
-        uses.any(|(operation, object)| *own.entry(operation.process).or_insert(object) != object);
+    let misses_max = plain().min(count / 2).max(1 + count / MISS_EVERY);
+    let keyed = Reads::of(history, objects.iter().copied(), hints, misses_max);
+    let varies_in_client = || {
+        let mut own = FxHashMap::default();
+        let mut uses = history.operations().zip(objects);
+        uses.any(|(operation, object)| *own.entry(operation.process).or_insert(object) != object)
+    };
+    keyed.follows_write
+        && keyed.misses <= misses_max
+        && (3 * keyed.foreign <= count || varies_in_client())
+}
 
-    let has_few_misses = keyed.misses
-        <= plain
-            .misses
-            .min(keyed.count / 2)
-            .max(1 + keyed.count / MISS_EVERY);
-    keyed.follows_write && has_few_misses && (varies_in_client || 3 * keyed.foreign <= keyed.count)
+/// Returns the class of each operation's name.
+fn classes(history: &History, hints: &Hints) -> Vec<Class> {
+    history
+        .functions()
+        .iter()
+        .map(|it| hints.class(it))
+        .collect()
 }
 
 /// How well the latest writes of their objects explain the reads of a history.
 #[derive(Default)]
 struct Reads {
-    count: usize,
     /// The reads of something else than a current value, and those of them whose value only other objects had.
     misses: usize,
     foreign: usize,
@@ -390,23 +412,32 @@ struct Reads {
 }
 
 impl Reads {
-    fn of(history: &History, objects: &[usize], hints: &Hints) -> Self {
-        let mut reads = Self::default();
+    /// Counts until there are more than `misses_max` misses.
+    fn of(
+        history: &History,
+        objects: impl Iterator<Item = u32>,
+        hints: &Hints,
+        misses_max: usize,
+    ) -> Self {
+        let (mut reads, classes) = (Self::default(), classes(history, hints));
         // For each object, the latest start of a completed write. For each of its values, the latest end of a write.
-        let (mut overwritten, mut written) = (FxHashMap::default(), BTreeMap::new());
+        let (mut overwritten, mut written) = (FxHashMap::default(), FxHashMap::default());
         let (mut used, mut pending) = (FxHashSet::default(), FxHashMap::default());
         let mut operations = history.operations().zip(objects).peekable();
 
         for position in 0..history.len() {
             if let Some((operation, object)) = operations.next_if(|it| it.0.invoked == position) {
                 let (object, class) = (
-                    (operation.key, *object),
-                    hints.class(history.function(operation.function)),
+                    (operation.key, object),
+                    classes[operation.function.number()],
                 );
-                let input = history.value(operation.input);
-                let stored = match (class, input.as_items()) {
-                    (Class::Cas, Some([_, new])) => Some(new.clone()),
-                    (Class::Write, _) => Some(input.clone()),
+                let stored = match class {
+                    Class::Cas
+                        if let Some([_, new]) = history.value(operation.input).as_items() =>
+                    {
+                        Some(history.values().find(new))
+                    }
+                    Class::Write => Some(Some(operation.input)),
                     _ => None,
                 };
                 if let Some(value) = stored.filter(|_| operation.outcome != Outcome::Fail) {
@@ -425,11 +456,13 @@ impl Reads {
             match pending.remove(&position) {
                 Some((read, object, Class::Read, since)) => {
                     let value = history.value(read.output);
-                    let end = |value: &Value| written.get(&(object, value.clone())).copied();
-                    let (is_own, is_current) = match (end(&value), value.as_items()) {
+                    let end = |id: ValueId| written.get(&(object, Some(id))).copied();
+                    let (is_own, is_current) = match (end(read.output), value.as_items()) {
                         (Some(end), _) => (true, Some(end) > since),
                         (None, Some(items)) => {
-                            let is_own = items.iter().all(|it| end(it).is_some());
+                            let is_own = items
+                                .iter()
+                                .all(|it| history.values().find(it).and_then(end).is_some());
                             (is_own, is_own)
                         }
                         (None, None) => (
@@ -438,7 +471,6 @@ impl Reads {
                                 && (is_zero(&value) || hints.initial.as_ref() == Some(&value)),
                         ),
                     };
-                    reads.count += 1;
                     reads.misses += usize::from(!is_current);
                     reads.foreign += usize::from(!is_current && !is_own);
                     reads.follows_write |= used.contains(&object);
@@ -450,6 +482,9 @@ impl Reads {
                     *start = write.invoked.max(*start);
                 }
                 None => {}
+            }
+            if reads.misses > misses_max {
+                break;
             }
         }
         reads

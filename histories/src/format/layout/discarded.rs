@@ -418,7 +418,7 @@ impl History {
             let remark = remarks
                 .entry(failure.position as u32)
                 .or_insert(Remark::NONE);
-            remark.extra = self.values.intern(confirmed(&failure.end.extra));
+            remark.extra = self.extras.add(&confirmed(&failure.end.extra));
         }
         self.remarks = remarks.into_iter().collect();
     }

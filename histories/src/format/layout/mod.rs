@@ -164,10 +164,12 @@ pub(super) enum Usage {
     Interpreted,
     /// The fields inside it have their own usages.
     Structure,
-    /// It alone is the client, the start or the end.
+    /// It alone is the client, a time or the duration.
     Own(FieldRole),
-    /// Integers other than 0 are only copied. With `texts`, so are texts that are not empty.
+    /// Integers other than 0 are only copied. With `texts`, so are other numbers, and texts that are not empty.
     Copied { texts: bool },
+    /// Any value other than nil is only copied.
+    Unexamined,
 }
 
 /// A field of a record, with its role.
@@ -260,62 +262,15 @@ impl Layout {
         own.any(|it| matches!(&it.rule, Rule::Word(word, Meaning::Absent) if word.is_empty()))
     }
 
-    /// Returns whether it would be a surprise if an operation had no result.
-    pub(super) fn expects_result(&self, op: &str) -> bool {
-        self.surprises
-            .as_ref()
-            .is_some_and(|it| it.expects_result(self.hints.class(op)))
-    }
-
-    /// Returns whether a scanner can read an operation from the roles of the fields that are present.
-    pub(super) fn is_plain(&self, op: &str) -> bool {
-        let class = self.hints.class(op);
-        let unit = |role| self.with_role(role, op).find_map(Column::unit);
-        let units = unit(FieldRole::Start).zip(unit(FieldRole::End));
-        units.is_none_or(|(start, end)| start == end)
-            && self.columns.iter().all(|column| match &column.rule {
-                Rule::Role(FieldRole::Old | FieldRole::Swapped, _) => class != Class::Cas,
-                Rule::Role(FieldRole::Found, _) => false,
-                Rule::Role(..) => true,
-                // Scanners leave all records with errors to the reader.
-                Rule::Word(..)
-                    if !column.applies_to(op)
-                        || self
-                            .with_role(FieldRole::Error, op)
-                            .any(|it| it.path == column.path) =>
-                {
-                    true
-                }
-                Rule::Word(word, meaning) => {
-                    word.is_empty()
-                        && *meaning == Meaning::Absent
-                        && class != Class::Cas
-                        && !self.has(FieldRole::Outcome, op)
-                }
-            })
-    }
-
-    /// Returns the role of a field, if it is the same in all operations.
-    pub(super) fn plain_role(&self, name: &str) -> Option<FieldRole> {
-        let Some(known) = self.fields.get(name) else {
-            return self
-                .late()
-                .get(name)?
-                .0
-                .role()
-                .filter(|role| !role.is_time());
-        };
-        let [index] = known.roles[..] else {
-            return None;
-        };
-        self.columns[index]
-            .role()
-            .filter(|_| self.columns[index].op.is_none())
+    /// Returns the field with a role, if there is only one.
+    pub(super) fn only(&self, role: FieldRole) -> Option<&Column> {
+        let mut columns = self.columns.iter().filter(|it| it.role() == Some(role));
+        columns.next().filter(|_| columns.next().is_none())
     }
 
     /// Returns how the reader uses a field, for a scanner that wants to skip it.
     pub(super) fn usage(&self, path: &str) -> Usage {
-        use FieldRole::{End, Input, Key, New, Old, Output, Process, Start};
+        use FieldRole::{Duration, End, Input, Key, New, Old, Output, Process, Start};
 
         let Some(known) = self.fields.get(path) else {
             return Usage::Interpreted;
@@ -336,13 +291,8 @@ impl Layout {
                 .iter()
                 .filter_map(|index| self.columns[*index].role()),
         );
-        let is_alone = |role| {
-            self.columns
-                .iter()
-                .filter(|it| it.role() == Some(role))
-                .count()
-                == 1
-        };
+        let is_alone = |role| self.only(role).is_some();
+        let has_both_times = is_alone(Start) && is_alone(End);
         let is_data = |role: FieldRole| {
             matches!(
                 role,
@@ -356,7 +306,14 @@ impl Layout {
             [role @ (Process | Start | End)] if is_alone(role) && !has_word(|_| true) => {
                 Usage::Own(role)
             }
+            [Duration] if has_both_times && !has_word(|_| true) => Usage::Copied { texts: true },
+            [Duration] if is_alone(Duration) && !has_word(|_| true) => Usage::Own(Duration),
             [] if self.surprises.as_ref().is_some_and(|it| it.watches(path)) => Usage::Interpreted,
+            [] if (self.columns.iter().filter(encloses))
+                .all(|it| it.role() == Some(FieldRole::Ignore)) =>
+            {
+                Usage::Unexamined
+            }
             _ if self
                 .columns
                 .iter()

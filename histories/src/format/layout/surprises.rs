@@ -113,11 +113,6 @@ impl Surprises {
         is_new.then_some((Topic::Result(class, shape), String::new()))
     }
 
-    /// Returns whether the sample has operations of a class, and all of them have results.
-    pub(super) fn expects_result(&self, class: Class) -> bool {
-        self.results.iter().any(|it| it.0 == class) && self.in_result(class, &Value::Nil).is_some()
-    }
-
     /// Keeps a record. Threads report in any order, so the smallest entries stay, not the first.
     pub(in super::super) fn keep(&self, (topic, word): Surprise, record: &Value) {
         let mut topics = self.examples.lock().unwrap_or_else(PoisonError::into_inner);

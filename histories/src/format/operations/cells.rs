@@ -6,7 +6,7 @@
 use crate::value::Value;
 
 /// The character between columns; `None` for any number of blanks.
-pub(super) type Separator = Option<char>;
+pub(in super::super) type Separator = Option<char>;
 
 /// Splits a line into cells. Within quotes a separator is text, and two quotes stand for one.
 pub(super) fn cells(line: &str, separator: Separator) -> Vec<String> {
@@ -47,23 +47,38 @@ pub(super) fn split(line: &str, separator: Separator) -> (Vec<String>, bool) {
 /// Reads a cell. It is a number only in the usual spelling: `007`, `1e5` and `1.10` may be names. `20.0` is 20, because
 /// data frames write integers so.
 pub(in super::super) fn value(cell: &str) -> Value {
-    let digits = cell.strip_prefix('-').unwrap_or(cell);
-    let is_plain = !digits.starts_with("0") || digits == "0" || digits.starts_with("0.");
-    let fraction = digits.split_once('.').map_or("", |(_, fraction)| fraction);
-    let is_plain =
-        is_plain && (!fraction.ends_with('0') || fraction.bytes().all(|digit| digit == b'0'));
-    let is_number = digits.starts_with(|first: char| first.is_ascii_digit())
-        && digits
-            .bytes()
-            .all(|byte| byte.is_ascii_digit() || byte == b'.');
+    let parsed = literal(cell).or_else(|| match cell.as_bytes() {
+        _ if !may_be_number_or_json(cell) => None,
+        [b'[' | b'{', ..] => Value::from_json(cell.as_bytes()).ok(),
+        _ => Value::number(cell).filter(|_| is_usual_number(cell)),
+    });
+    parsed.unwrap_or_else(|| Value::text(cell))
+}
+
+/// Reads a cell that is empty, or has a word for nil or for a truth value.
+#[inline]
+pub(in super::super) fn literal(cell: &str) -> Option<Value> {
     match cell {
-        "" | "-" | "nil" | "null" | "NULL" | "None" | "(nil)" | "<nil>" => Value::Nil,
-        "true" | "TRUE" | "True" => Value::Bool(true),
-        "false" | "FALSE" | "False" => Value::Bool(false),
-        _ if is_number && is_plain => Value::number(cell).unwrap_or_else(|| Value::text(cell)),
-        _ if cell.starts_with(['[', '{']) => {
-            Value::from_json(cell.as_bytes()).unwrap_or_else(|_| Value::text(cell))
-        }
-        _ => Value::text(cell),
+        "" | "-" | "nil" | "null" | "NULL" | "None" | "(nil)" | "<nil>" => Some(Value::Nil),
+        "true" | "TRUE" | "True" => Some(Value::Bool(true)),
+        "false" | "FALSE" | "False" => Some(Value::Bool(false)),
+        _ => None,
     }
+}
+
+/// Returns false for a cell that is a [literal] or a text.
+#[inline]
+pub(in super::super) fn may_be_number_or_json(cell: &str) -> bool {
+    let mut digits = cell.strip_prefix('-').unwrap_or(cell).bytes();
+    cell.starts_with(['[', '{'])
+        || digits.next().is_some_and(|first| first.is_ascii_digit())
+            && digits.all(|byte| byte.is_ascii_digit() || byte == b'.')
+}
+
+/// Returns whether digits have no zeros before them, and none after other decimal places.
+fn is_usual_number(cell: &str) -> bool {
+    let digits = cell.strip_prefix('-').unwrap_or(cell);
+    let fraction = digits.split_once('.').map_or("", |(_, fraction)| fraction);
+    (!digits.starts_with('0') || digits == "0" || digits.starts_with("0."))
+        && (!fraction.ends_with('0') || fraction.bytes().all(|digit| digit == b'0'))
 }

@@ -203,15 +203,16 @@ pub(super) fn events_of(layout: &Layout, record: &Value, line: u64) -> Result<On
     events.map_err(|problem| ReadError::NotAnOperation { line, problem })
 }
 
-/// Returns the events of a record that is not in the file, so that it cannot be a surprise. Returns `None` for one that
-/// needs more than the roles of its fields.
+/// Returns the events of a record that is not in the file. Returns `None` for one that needs more than the roles of its
+/// fields, or that would be a surprise.
 pub(super) fn probe(layout: &Layout, record: &Value) -> Option<OneOrTwo> {
-    match layout.hints.indexed("", record) {
-        Cow::Borrowed(Value::Map(fields)) if !etcd::is_report(record) => {
-            record::events(layout, fields, 1, &mut Vec::new()).ok()
-        }
-        _ => None,
-    }
+    let Cow::Borrowed(Value::Map(fields)) = layout.hints.indexed("", record) else {
+        return None;
+    };
+
+    let mut surprises = Vec::new();
+    let events = record::events(layout, fields, 1, &mut surprises).ok();
+    events.filter(|_| surprises.is_empty() && !etcd::is_report(record))
 }
 
 /// Reads a record as an event in Jepsen's style.

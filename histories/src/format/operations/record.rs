@@ -9,7 +9,6 @@ use super::super::layout::{Cell, Layout, Surprise, confirmed};
 use super::super::source::until_error;
 use crate::event::{EventRecord, Kind, Process};
 use crate::fields::{function_of, process_of, transfer};
-use crate::function_names::READS;
 use crate::role::FieldRole;
 use crate::timestamp;
 use crate::value::Value;
@@ -506,11 +505,6 @@ impl<'a> Record<'a> {
         self.extra.retain(|(name, _)| is_left(name));
         Some(value)
     }
-}
-
-/// Returns whether operations with this name have no argument.
-pub(in super::super) fn is_read(name: &str) -> bool {
-    READS.contains(&name)
 }
 
 /// Converts a name to the models' spelling: Go's `Put` and `GET` become `put` and `get`.

@@ -44,7 +44,7 @@ struct TableColumn {
 /// The columns of a table.
 #[derive(Clone, Debug)]
 pub(in super::super) struct TableColumns {
-    separator: Separator,
+    pub(in super::super) separator: Separator,
     columns: Vec<TableColumn>,
     /// The cells of the header. Concatenated files repeat it.
     header: Vec<String>,
@@ -282,15 +282,15 @@ impl TableColumns {
             .transpose()
     }
 
-    /// Returns the separator and the roles of the columns, if the rows have whole operations and each column has a
-    /// role.
-    pub(in super::super) fn plain(&self, layout: &Layout) -> Option<(u8, Vec<FieldRole>)> {
-        let separator = self.separator.filter(char::is_ascii)?;
-        let roles = self
-            .columns
-            .iter()
-            .map(|column| layout.plain_role(column.name.as_name()?));
-        Some((u8::try_from(separator).ok()?, roles.collect::<Option<_>>()?))
+    /// Returns the events of an operation that is not in the file. See [`super::probe`].
+    pub(in super::super) fn probe(&self, row: &[u8], layout: &Layout) -> Option<OneOrTwo> {
+        let cells = cells(str::from_utf8(row).ok()?, self.separator);
+        super::probe(layout, &Value::map(self.fields(1, &cells).ok()?))
+    }
+
+    pub(in super::super) fn names(&self) -> impl Iterator<Item = &str> {
+        let names = self.columns.iter();
+        names.map(|column| column.name.as_name().unwrap_or_default())
     }
 
     /// Parses a header.

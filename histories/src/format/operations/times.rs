@@ -1,11 +1,30 @@
 //! Reads the times and durations of a record.
 
-use super::super::layout::Cell;
+use std::borrow::Cow;
+
+use super::super::layout::{Cell, Layout};
 use crate::role::FieldRole;
 use crate::timestamp;
+use crate::value::Value;
 
 /// The unit of a date, in nanoseconds.
 const SECOND: u64 = 1_000_000_000;
+
+impl Layout {
+    /// Returns the start and the end of an operation, if the records have only one of them and a duration.
+    pub(in super::super) fn span(&self, time: Value, duration: Value) -> Option<(u64, u64)> {
+        let cell = |column, value| Cell {
+            column: Cow::Borrowed(column),
+            name: &Value::Nil,
+            value,
+        };
+        let column = self.only(FieldRole::Start).or(self.only(FieldRole::End))?;
+
+        let duration = cell(self.only(FieldRole::Duration)?, duration);
+        let (start, end) = cell(column, time).with_duration(&duration).ok()?;
+        start.zip(end)
+    }
+}
 
 impl Cell<'_> {
     fn unreadable(&self) -> String {

@@ -4,7 +4,7 @@
 //! four digits, and three multiplications join these to 12 and 34, and then to 1234. There is no loop over the digits.
 
 /// Returns a word in which each of the eight bytes is this one.
-pub(super) const fn each(byte: u8) -> u64 {
+const fn each(byte: u8) -> u64 {
     u64::from_le_bytes([byte; 8])
 }
 

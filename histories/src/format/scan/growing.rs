@@ -11,6 +11,7 @@ use super::super::limits::EVENT_BYTES_MAX;
 use super::super::{Batches, Events, Format};
 use super::chunks::{Piece, Rest};
 use super::place::{ScannedTo, Scanner};
+use super::shapes::Shapes;
 use crate::event::EventRecord;
 
 /// Reads the events of a growing input, up to and including its first error. Times may still carry marks of their unit.
@@ -22,6 +23,7 @@ pub(in super::super) fn read<'a>(format: Format, input: impl BufRead + 'a) -> Ba
 
     let mut growing = Some(Growing {
         scanner,
+        shapes: Shapes::default(),
         input,
         carried: Vec::new(),
         place: ScannedTo::START,
@@ -46,6 +48,7 @@ pub(in super::super) fn read<'a>(format: Format, input: impl BufRead + 'a) -> Ba
 /// A growing input that the scanner has understood so far.
 struct Growing<R> {
     scanner: Scanner<'static>,
+    shapes: Shapes,
     input: R,
     /// The last line, if it is still incomplete.
     carried: Vec<u8>,
@@ -73,7 +76,7 @@ impl<'a, R: BufRead + 'a> Growing<R> {
             let begin = self.place.open(self.scanner, &self.carried[..whole]);
             let line = self.place.line;
             let events = &self.carried[begin..whole];
-            let block = self.scanner.scan(events, line == 1);
+            let block = self.scanner.scan(&mut self.shapes, events, line == 1);
             let scanned = begin + block.stopped_at;
             self.place.pass(&block);
             let records = block.into_records(line);

@@ -1,14 +1,12 @@
-//! Reads large files fast: scanners parse events in their usual spelling, many chunks in parallel.
+//! Reads large files fast: the reader parses one record of each shape, and the others are compared with it.
 //!
-//! For example, a file of 10 MB is cut into chunks of 128 KiB, and eight processors scan them. In the third chunk, a
-//! line reads `{"process": 7, "type": "\u006fk", …`. The scanner does not know escapes, and passes that line to the
-//! reader. In the fifth chunk, a line is malformed. The scanner stops there, and the reader parses the rest and reports
-//! the error with its line.
+//! For example, a file of 10 MB is cut into chunks of 128 KiB, and eight processors scan them. Its 100,000 lines have
+//! six [shapes]: reads and writes that begin, succeed or time out. In the fifth chunk, a line is malformed. The
+//! scanner stops there, and the reader parses the rest and reports the error with its line.
 //!
-//! The readers of [`jsonl`](super::jsonl) and [`edn`](super::edn) define the formats. They parse byte by byte and build
-//! a value for everything. A scanner handles only the usual spelling of events. It looks at each byte once and stores
-//! an event as a row of ids. It never reports an error. So each format has one definition, and errors come from one
-//! place.
+//! The readers of [`jsonl`](super::jsonl), [`edn`](super::edn) and [`operations`](super::operations) define the
+//! formats. They parse byte by byte and build a value for everything. The scanner only knows where a value ends
+//! ([`syntax`]), and never reports an error. So each format has one definition, and errors come from one place.
 //!
 //! A file is cut where an event seems to end ([`chunks`]). If the guess was wrong, the scan of the chunk before stops
 //! in the middle of something, and the reader parses everything from there. The rules of histories are checked on all
@@ -18,21 +16,19 @@ mod block;
 mod chunks;
 mod digits;
 mod edn;
+mod filling;
 pub(super) mod growing;
 mod json;
-mod json_array;
-mod jsonl;
 mod notation;
-mod objects;
-mod operation;
 mod pipeline;
 mod place;
-mod rows;
-mod templates;
+mod shapes;
+mod syntax;
+mod table;
+mod template;
 #[cfg(test)]
 mod tests;
 mod text;
-mod usual;
 
 use std::io::BufRead;
 
@@ -42,6 +38,7 @@ use super::{Events, Format, Truncation};
 use crate::builder::HistoryBuilder;
 use crate::order::LineKind;
 use pipeline::Pipeline;
+pub(super) use text::number as usual_integer;
 
 /// The size of a chunk, which fits into a core's own cache.
 const CHUNK_BYTES: usize = 1 << 17;

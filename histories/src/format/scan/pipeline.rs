@@ -9,11 +9,13 @@ use std::thread;
 use super::super::error::{LoadError, ReadError};
 use super::super::layout::Layout;
 use super::super::operations::{self, table};
+use super::super::transactions::Transactions;
 use super::super::{Events, Format, Truncation};
 use super::Read;
 use super::block::Block;
 use super::chunks::{Chunks, Piece};
 use super::place::{ScannedTo, Scanner};
+use super::shapes::Shapes;
 use crate::builder::HistoryBuilder;
 use crate::order::LineKind;
 
@@ -24,8 +26,8 @@ struct ChunkJob {
 }
 
 impl ChunkJob {
-    fn run(self, scanner: Scanner<'_>) {
-        let block = scanner.scan(&self.chunk, false);
+    fn run(self, scanner: Scanner<'_>, shapes: &mut Shapes) {
+        let block = scanner.scan(shapes, &self.chunk, false);
         // The chunk can be filled again only if nobody else holds it.
         drop(self.chunk);
 
@@ -66,12 +68,16 @@ impl<'a> Pipeline<'a> {
     pub(super) fn run(
         mut self,
         format: Format,
-        input: impl BufRead,
+        mut input: impl BufRead,
         layout: Option<&Layout>,
     ) -> Result<Read, LoadError> {
+        if let Some(transactions) = Transactions::parse(format, &mut input) {
+            transactions?.append_to(self.builder, &mut self.read.lines)?;
+            return Ok(self.read);
+        }
+
         let of_events = Layout::default();
         let (has_layout, layout) = (layout.is_some(), layout.unwrap_or(&of_events));
-        let mut input = input;
         let mut columns = None;
         if format == Format::Table
             && let Ok(text) = input.fill_buf()
@@ -84,7 +90,7 @@ impl<'a> Pipeline<'a> {
 
         let is_array = input
             .fill_buf()
-            .is_ok_and(|text| super::json_array::opening(text).2 > 0);
+            .is_ok_and(|text| super::json::opening(text).2 > 0);
         let scanner = match (format, &columns) {
             (Format::Operations, _) if is_array => Some(Scanner::Array(layout)),
             (Format::Operations, _) => Some(Scanner::Objects(layout)),
@@ -146,7 +152,8 @@ impl<'a> Pipeline<'a> {
             return Ok(VecDeque::new());
         };
         let begin = self.place.open(scanner, &first);
-        let block = scanner.scan(&first[begin..], true);
+        let mut shapes = Shapes::default();
+        let block = scanner.scan(&mut shapes, &first[begin..], true);
         let piece = Piece {
             taken: begin + block.stopped_at,
             bytes: Arc::new(first),
@@ -167,8 +174,12 @@ impl<'a> Pipeline<'a> {
             for _ in 1..threads {
                 scope.spawn(|| work(scanner, &jobs));
             }
-            let help = || waiting(&jobs).map(|job| job.run(scanner)).is_some();
-            self.conduct(second, chunks, sender, threads, &help)
+            let mut help = || {
+                waiting(&jobs)
+                    .map(|job| job.run(scanner, &mut shapes))
+                    .is_some()
+            };
+            self.conduct(second, chunks, sender, threads, &mut help)
         })
     }
 
@@ -180,7 +191,7 @@ impl<'a> Pipeline<'a> {
         chunks: &mut Chunks<impl BufRead>,
         jobs: Sender<ChunkJob>,
         threads: usize,
-        help: &dyn Fn() -> bool,
+        help: &mut dyn FnMut() -> bool,
     ) -> Result<VecDeque<Piece>, LoadError> {
         let mut scanning: VecDeque<Scanning> = VecDeque::new();
         let mut next = Some(second);
@@ -256,12 +267,13 @@ impl<'a> Pipeline<'a> {
 
 /// Scans chunks until there are none left.
 fn work(scanner: Scanner<'_>, jobs: &Mutex<Receiver<ChunkJob>>) {
+    let mut shapes = Shapes::default();
     loop {
         let job = jobs.lock().map(|jobs| jobs.recv());
         let Ok(Ok(job)) = job else {
             return;
         };
-        job.run(scanner);
+        job.run(scanner, &mut shapes);
     }
 }
 

@@ -9,7 +9,10 @@ use super::super::operations::table::{self, TableColumns};
 use super::super::{Events, Format, erased, jsonl, operations};
 use super::block::Block;
 use super::chunks::{LastEnd, form_end, line_end};
-use super::json_array;
+use super::edn::Edn;
+use super::json::{self, Json};
+use super::shapes::Shapes;
+use super::table::Table;
 
 /// A format that has a scanner.
 #[derive(Clone, Copy, Debug)]
@@ -40,20 +43,23 @@ impl Scanner<'_> {
         match self {
             Self::Jsonl | Self::Objects(_) | Self::Rows(..) => line_end,
             Self::Edn => form_end,
-            Self::Json | Self::Array(_) => json_array::comma_end,
+            Self::Json | Self::Array(_) => json::comma_end,
         }
     }
 
     /// Scans a chunk.
-    pub(super) fn scan(self, chunk: &[u8], is_first: bool) -> Block {
-        match self {
-            Self::Jsonl => super::jsonl::scan(chunk, is_first),
-            Self::Edn => super::edn::scan(chunk),
-            Self::Json => json_array::scan(chunk),
-            Self::Objects(layout) => super::objects::scan(chunk, layout, false),
-            Self::Array(layout) => super::objects::scan(chunk, layout, true),
-            Self::Rows(columns, layout) => super::rows::scan(chunk, columns, layout),
-        }
+    pub(super) fn scan(self, shapes: &mut Shapes, chunk: &[u8], is_first: bool) -> Block {
+        let json = match self {
+            Self::Edn => return shapes.scan(&Edn, chunk),
+            Self::Rows(columns, layout) => return shapes.scan(&Table::new(columns, layout), chunk),
+            Self::Jsonl => Json::Lines { is_first },
+            Self::Json => Json::Events,
+            Self::Objects(layout) | Self::Array(layout) => Json::Operations {
+                layout,
+                is_array: matches!(self, Self::Array(_)),
+            },
+        };
+        shapes.scan(&json, chunk)
     }
 }
 
@@ -88,7 +94,7 @@ impl ScannedTo {
             Scanner::Json | Scanner::Array(_)
                 if self.in_json == JsonPosition::Start && self.line == 1 =>
             {
-                let (in_json, lines, length) = json_array::opening(text);
+                let (in_json, lines, length) = json::opening(text);
                 self.in_json = in_json;
                 self.line += u64::from(lines);
                 length

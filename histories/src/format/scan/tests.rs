@@ -1,5 +1,6 @@
 //! Compares scanners with readers: every text gives the same events, lines and errors, however it is cut.
 
+mod similar;
 mod texts;
 
 use std::fs;
@@ -8,13 +9,16 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 
-use super::block::BlockBuilder;
 use super::pipeline::Pipeline;
+use super::place::Scanner;
+use super::shapes::Shapes;
 use super::{CHUNK_BYTES, Read};
 use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::EventRecord;
+use crate::format::operations::table;
 use crate::format::{Format, Hints, LoadError, ReadError, Truncation, operations, readings};
 use crate::order::LineKind;
+use similar::similar_records;
 use texts::{CELLS, JSON_VALUES, edn_text, json_text, object, operations_text, row, transaction};
 
 /// The result for a text: its events with their lines, or the text of the error.
@@ -28,9 +32,10 @@ fn outcome(builder: HistoryBuilder, read: Result<Read, LoadError>) -> Outcome {
 
 /// Reads with the scanner, in chunks of this size.
 fn scanned(format: Format, text: &[u8], chunk_bytes: usize) -> Outcome {
-    let mut builder = HistoryBuilder::new(BuildOptions::default());
+    let mut builder = HistoryBuilder::patient(BuildOptions::default());
     let hints = Hints::default();
-    let has_layout = matches!(format, Format::Operations | Format::Table);
+    let has_layout = format == Format::Operations
+        || format == Format::Table && table::form(text, &hints) != Some(LineKind::Events);
     // Records with enums never reach a scanner.
     if has_layout && operations::joined(readings::records(format, text, &hints), &hints).1 {
         return read(format, text);
@@ -48,7 +53,7 @@ fn scanned(format: Format, text: &[u8], chunk_bytes: usize) -> Outcome {
 
 /// Reads with the reader alone.
 fn read(format: Format, text: &[u8]) -> Outcome {
-    let mut builder = HistoryBuilder::new(BuildOptions::default());
+    let mut builder = HistoryBuilder::patient(BuildOptions::default());
     let (form, events) = format.records(text);
     let mut read = Read {
         form,
@@ -134,14 +139,12 @@ fn compare_both(text: &[u8]) {
     compare(Format::JepsenJson, text);
 }
 
-/// Returns whether the scanner parses an event without the reader.
-fn is_usual(format: Format, text: &str) -> bool {
-    let (text, mut builder) = (text.as_bytes(), BlockBuilder::new(text.len()));
-    let scanned = match format {
-        Format::Jsonl => super::jsonl::event(text, &mut builder),
-        _ => super::edn::event(text, &mut builder),
-    };
-    scanned.is_some_and(|(fields, _)| builder.push(&fields, 0).is_some())
+/// Returns whether a record becomes a template.
+fn has_template(format: Format, text: &str) -> bool {
+    let mut shapes = Shapes::default();
+    let scanner = Scanner::of(format).unwrap();
+    scanner.scan(&mut shapes, format!("{text}\n").as_bytes(), false);
+    shapes.len() == 1
 }
 
 #[test]
@@ -149,7 +152,7 @@ fn an_array_is_scanned_up_to_its_last_event() {
     let event = r#"{"time":1,"process":0,"type":"invoke","f":"read","value":null}"#;
     for between in [",\n", "\n,", " , "] {
         let text = [event; 3].join(between);
-        let block = super::json_array::scan(text.as_bytes());
+        let block = Scanner::Json.scan(&mut Shapes::default(), text.as_bytes(), false);
         assert_eq!(
             (block.len(), text[block.stopped_at..].trim_start()),
             (2, event),
@@ -198,6 +201,11 @@ proptest! {
     }
 
     #[test]
+    fn records_of_one_shape_are_scanned_as_they_are_read((format, text) in similar_records()) {
+        compare(format, text.as_bytes());
+    }
+
+    #[test]
     fn transactions_are_scanned_as_they_are_read(json in transaction(false), edn in transaction(true)) {
         compare(Format::Jsonl, json.as_bytes());
         compare(Format::Edn, edn.as_bytes());
@@ -240,9 +248,10 @@ fn the_usual_shapes_need_no_reader() {
         r#"{"process": 1, "type": "ok", "f": "read", "value": null, "time": 99, "index": 4}"#,
         r#"{"process":2,"type":"info","f":"cas","value":[1,2],"error":"timeout"}"#,
         r#"{"process":"nemesis","type":"info","f":"kill","value":{"n1":["a"]}}"#,
+        r#"{"level":"info","ts":"2026-03-04T10:00:00.5Z","client":"ann","event":"ok","op":"get","result":1.5,"ctx":{"id":"a\n"}}"#,
     ];
     for text in json {
-        assert!(is_usual(Format::Jsonl, text), "{text}");
+        assert!(has_template(Format::Jsonl, text), "{text}");
     }
     let edn = [
         "{:index 0, :time 12, :process 0, :type :invoke, :f :write, :value 3}",
@@ -250,10 +259,11 @@ fn the_usual_shapes_need_no_reader() {
         "{:process 0, :type :info, :f :cas, :value [1 2], :error :timeout}",
         "#jepsen.history.Op{:process :nemesis, :type :info, :f :kill, :value {:n1 [\"a\"]}}",
         "{:process 0, :type :invoke, :f :put, :key \"0\", :value \"x 0 1 y\"}",
+        "{:process 0, :type :ok, :f :read,\n :value #{1 2}, :node \"n1\", :took {:ms 0.5}}",
     ];
 
     for text in edn {
-        assert!(is_usual(Format::Edn, text), "{text}");
+        assert!(has_template(Format::Edn, text), "{text}");
     }
 }
 

@@ -44,7 +44,7 @@ pub(super) const JSON_VALUES: &[&str] = &[
 ];
 
 /// Values in EDN: most in their usual spelling, some wrong.
-const EDN_VALUES: &[&str] = &[
+pub(super) const EDN_VALUES: &[&str] = &[
     "0",
     "7",
     "-12",
