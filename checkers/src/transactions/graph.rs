@@ -5,7 +5,9 @@
 //! write skew.
 
 use std::collections::VecDeque;
+use std::mem::take;
 
+use super::budget::Budget;
 use crate::graph::cyclic_components;
 
 /// The index of a committed transaction.
@@ -88,6 +90,9 @@ pub(super) struct Graph<E = Edge> {
 /// How many edges are examined to find short cycles. Beyond that, cycles may be longer than necessary.
 const EDGES_MAX: usize = 4_000_000;
 
+/// How many edges are examined before they are taken from a budget.
+const STEPS_AT_ONCE: usize = 50_000;
+
 impl<E: Directed> Graph<E> {
     pub(super) fn new(nodes: usize, edges: &[E]) -> Self {
         let mut offsets = vec![0_u32; nodes + 2];
@@ -157,8 +162,8 @@ impl<E: Directed> Graph<E> {
 }
 
 impl Graph {
-    /// Finds short cycles, up to `each` for each component. No two begin at the same node.
-    pub(super) fn cycles(&self, each: usize) -> Vec<Vec<Edge>> {
+    /// Finds short cycles, up to `each` for each component. No two begin at the same node. Finds fewer if the budget ends.
+    pub(super) fn cycles(&self, each: usize, budget: &Budget<'_>) -> Vec<Vec<Edge>> {
         let components = self.components();
         let mut search = PathSearch::new(self);
         let mut cycles = Vec::new();
@@ -173,6 +178,11 @@ impl Graph {
                 // A cycle through this node was already found, and another one would say much the same.
                 if search.used[*member as usize] {
                     continue;
+                }
+                if search.looked_at > STEPS_AT_ONCE
+                    && budget.spend(take(&mut search.looked_at)).is_err()
+                {
+                    return cycles;
                 }
                 if let Some(cycle) = search.path(*member, *member) {
                     cycle
@@ -323,7 +333,7 @@ mod tests {
         );
         assert_eq!(graph.components(), [vec![1, 2, 3], vec![6]]);
         assert_eq!(graph.order(), None);
-        assert_eq!(graph.cycles(4).len(), 3);
+        assert_eq!(graph.cycles(4, &Budget::unlimited(&|| false)).len(), 3);
         let shortest = graph.shortest().unwrap();
         assert_eq!((shortest.len(), shortest[0].from), (1, 6));
     }

@@ -5,15 +5,20 @@
 //!
 //! [`store`] finds out which transactions committed, and what each one read. [`precedence`] has the order of sessions
 //! and real time. The levels up to causal depend only on [what a reader must see](weak). From prefix on, the order of
-//! writes matters as well. Where reads do not show it, it is [guessed and corrected](strong). There are no time limits.
+//! writes matters as well. Where reads do not show it, it is [guessed and corrected](strong). [`levels`] decides
+//! what is judged when, and with how much work.
 //!
 //! After Adya, *Weak Consistency* (1999), and Elle (Kingsbury and Alvaro, VLDB 2020).
 
 mod anomaly;
+mod budget;
+mod clocks;
+mod demands;
 mod excerpt;
 mod explanation;
 mod graph;
 mod guesses;
+mod levels;
 mod objects;
 pub(crate) mod plain;
 mod precedence;
@@ -21,6 +26,7 @@ mod ranks;
 mod reach;
 mod register_order;
 mod report;
+mod saturation;
 mod serial;
 mod store;
 mod strong;

@@ -36,23 +36,29 @@ impl Point {
 pub(super) type Before = (Point, Point, Why);
 
 /// The edges of an order, and how many moments they use.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct PrecedenceEdges {
+    pub(super) precedence: Precedence,
     pub(super) edges: Vec<Before>,
     pub(super) moments: u32,
 }
 
 impl PrecedenceEdges {
     pub(super) fn of(store: &CommittedStore, precedence: Precedence) -> Self {
-        match precedence {
-            Precedence::None => Self::default(),
-            Precedence::Session => Self::sessions(store),
+        let (edges, moments) = match precedence {
+            Precedence::None => (Vec::new(), 0),
+            Precedence::Session => (Self::sessions(store), 0),
             Precedence::RealTime => Self::real_time(store),
+        };
+        Self {
+            precedence,
+            edges,
+            moments,
         }
     }
 
     /// Returns the order of sessions: each transaction comes after the last one of its process whose end is known.
-    fn sessions(store: &CommittedStore) -> Self {
+    fn sessions(store: &CommittedStore) -> Vec<Before> {
         let mut last = FxHashMap::default();
         let mut edges = Vec::new();
         for (id, txn) in (0..).zip(&store.txns) {
@@ -63,13 +69,13 @@ impl PrecedenceEdges {
                 last.insert(txn.process, id);
             }
         }
-        Self { edges, moments: 0 }
+        edges
     }
 
     /// Returns the order of real time. An edge leads from each completion to the current moment, and from each moment
     /// to the next one and to all transactions that begin after it. A new moment is needed only when something begins
     /// after something has ended.
-    fn real_time(store: &CommittedStore) -> Self {
+    fn real_time(store: &CommittedStore) -> (Vec<Before>, u32) {
         let mut ends = store.by_end().into_iter().peekable();
         let returned = |id: &TxnId| store.txns[*id as usize].returned();
         let end = |id, now| (Point::Commit(id), Point::Moment(now), Why::Structure);
@@ -95,9 +101,6 @@ impl PrecedenceEdges {
 
         let last = ends.filter(|id| returned(id).is_some());
         edges.extend(last.map(|id| end(id, now)));
-        Self {
-            edges,
-            moments: now + 1,
-        }
+        (edges, now + 1)
     }
 }

@@ -6,10 +6,13 @@
 
 use std::ops::Range;
 
-use super::graph::Graph;
+use super::graph::{Directed, Graph};
 
 /// How many sources one pass follows.
 pub(super) const SOURCES: usize = 64 * WORDS;
+
+/// How many nodes a pass visits in one step of a [budget](super::budget). It reads them in order, and so it is fast.
+pub(super) const NODES_PER_STEP: usize = 8;
 
 const WORDS: usize = 4;
 
@@ -67,7 +70,7 @@ pub(super) struct Reachability {
 
 impl Reachability {
     /// Renumbers the nodes of a graph. Returns `None` if it has a cycle.
-    pub(super) fn new(graph: &Graph) -> Option<Self> {
+    pub(super) fn new(graph: &Graph<impl Directed>) -> Option<Self> {
         let order = graph.order()?;
         // In this order, every edge leads forward, so one pass is enough.
         let mut places = vec![0; graph.len()];
@@ -79,7 +82,12 @@ impl Reachability {
         let mut edges = Vec::new();
         for node in order {
             offsets.push(edges.len());
-            edges.extend(graph.from(node).iter().map(|edge| places[edge.to as usize]));
+            edges.extend(
+                graph
+                    .from(node)
+                    .iter()
+                    .map(|edge| places[edge.ends().1 as usize]),
+            );
         }
 
         offsets.push(edges.len());

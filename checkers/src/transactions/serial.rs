@@ -34,7 +34,7 @@ const LOOK_AHEAD: usize = 1_000;
 const BACKTRACKS_MAX: usize = 2_000;
 
 /// The number of steps between two calls of `stop`.
-const STOP_EVERY: usize = 1_024;
+pub(super) const STOP_EVERY: usize = 1_024;
 
 /// Executes the transactions of a history. Once it is stopped, it forces all that are left.
 pub(super) fn execute(store: &CommittedStore, stop: Stop<'_>) -> SerialOrder {
@@ -127,15 +127,6 @@ impl<'a> Executor<'a> {
             versions += 1 + key.chain.len() + key.loose.len();
         }
 
-        let mut reads = vec![0; store.txns.len() + 1];
-        for read in &store.reads {
-            reads[read.txn as usize + 1] += 1;
-        }
-        // Adds up the counts: the reads of a transaction are between its entry and the next one.
-        for txn in 1..reads.len() {
-            reads[txn] += reads[txn - 1];
-        }
-
         let mut versions = vec![Version::default(); versions];
         let found = store.reads.iter().map(|read| {
             let place = match read.source {
@@ -166,7 +157,7 @@ impl<'a> Executor<'a> {
         }
 
         Self {
-            reads,
+            reads: store.starts_of_reads(),
             own_reads,
             found: found.collect(),
             loose,

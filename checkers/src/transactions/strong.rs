@@ -10,19 +10,19 @@
 //! dependencies, the commit of one comes before the start of the other. There is no such graph for parallel snapshot
 //! isolation. There, a cycle is forbidden if it has at most one read of an overwritten state.
 
+use super::budget::Budget;
 use super::graph::{Edge, Graph, PathSearch, TxnId, Why};
 use super::guesses::{Guesses, Solved, guess_of};
 use super::precedence::{Point, PrecedenceEdges};
-use super::reach::{Reachability, SOURCES};
+use super::reach::{NODES_PER_STEP, Reachability, SOURCES};
 use super::store::{CommittedStore, KeyWriters, Source};
 use crate::isolation::Level;
-use crate::request::Stop;
 
 /// From how many cycles of a component to learn at once.
 const CYCLES: usize = 64;
 
 /// How many orders are tried.
-pub(super) const ROUNDS_MAX: usize = 3_000;
+const ROUNDS_MAX: usize = 3_000;
 
 /// Cycles, of which at least one exists in every order of the writes.
 pub(super) type Cases = Vec<Vec<Edge>>;
@@ -88,6 +88,7 @@ struct OrderAttempt<'a> {
     order: &'a PrecedenceEdges,
     level: Level,
     layout: Layout,
+    budget: &'a Budget<'a>,
     /// For each key, its loose writers in that order.
     loose: Vec<Vec<TxnId>>,
 }
@@ -210,7 +211,7 @@ impl OrderAttempt<'_> {
         }
         match self.level {
             Level::ParallelSnapshotIsolation => self.returns(&graph, edges),
-            _ => Err(graph.cycles(CYCLES)),
+            _ => Err(graph.cycles(CYCLES, self.budget)),
         }
     }
 
@@ -236,13 +237,18 @@ impl OrderAttempt<'_> {
         let inside: Vec<_> = back.iter().filter(is_inside).collect();
 
         let Some(mut reach) = Reachability::new(&forth) else {
-            return Err(forth.cycles(CYCLES));
+            return Err(forth.cycles(CYCLES, self.budget));
         };
         let mut search = PathSearch::new(&forth);
         search.enter(&(0..u32::try_from(graph.len()).unwrap_or(u32::MAX)).collect::<Vec<_>>());
         let mut cycles = Vec::new();
 
         for edges in inside.chunks(SOURCES) {
+            // The next round finds that the budget has ended.
+            if self.budget.spend(graph.len() / NODES_PER_STEP).is_err() {
+                return Err(cycles);
+            }
+
             let sources: Vec<_> = edges.iter().map(|edge| edge.to).collect();
             reach.follow(&sources, edges.iter().map(|edge| edge.from));
             for (index, edge) in edges.iter().enumerate() {
@@ -278,14 +284,14 @@ pub(super) fn judge(
     level: Level,
     order: &PrecedenceEdges,
     ranks: &[u64],
-    rounds_max: usize,
-    stop: Stop<'_>,
+    budget: &Budget<'_>,
 ) -> LevelOutcome {
     let mut attempt = OrderAttempt {
         store,
         order,
         level,
         layout: Layout::new(store, level),
+        budget,
         loose: store.keys.iter().map(|key| key.loose.clone()).collect(),
     };
     for loose in &mut attempt.loose {
@@ -295,9 +301,9 @@ pub(super) fn judge(
     let txns = attempt.layout.txns;
     let mut guesses = Guesses::new(ranks);
     let mut learned: Cases = Vec::new();
-    for _ in 0..rounds_max {
-        if stop() {
-            return LevelOutcome::Undecided("the check was stopped".to_owned());
+    for _ in 0..ROUNDS_MAX {
+        if let Err(why) = budget.spend(store.size()) {
+            return LevelOutcome::Undecided(why);
         }
 
         let cycles = match attempt.check() {
@@ -324,7 +330,7 @@ pub(super) fn judge(
         }
     }
     LevelOutcome::Undecided(format!(
-        "the search reached its limit of {rounds_max} write orders, with {} pairs of writes undecided",
+        "the search reached its limit of {ROUNDS_MAX} write orders, with {} pairs of writes undecided",
         guesses.len()
     ))
 }

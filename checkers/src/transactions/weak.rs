@@ -11,21 +11,24 @@
 
 use rustc_hash::FxHashMap;
 
-use super::graph::TxnId;
-use super::graph::{Edge, Graph, PathSearch, Why};
+use super::budget::Budget;
+use super::clocks::{Access, Chains};
+use super::demands::{Demands, VisibleSources};
+use super::graph::{Directed, Edge, Graph, PathSearch, TxnId, Why};
 use super::objects::Objects;
 use super::precedence::{Point, PrecedenceEdges};
-use super::reach::{Reachability, SOURCES, Sources};
-use super::store::{CommittedStore, KeyWriters, Source};
+use super::reach::{NODES_PER_STEP, Reachability, SOURCES, Sources};
+use super::store::{CommittedStore, Source};
 use super::strong::LevelOutcome;
-use crate::isolation::Level;
-use crate::request::Stop;
+use crate::isolation::{Level, Precedence};
 
 /// How many demands are stored.
 const DEMANDS_MAX: usize = 30_000_000;
 
 /// The same for a session guarantee. It decides no verdict, and its demands grow with the square of a session's writes.
 const GUARANTEE_DEMANDS_MAX: usize = 30_000;
+
+const CYCLIC: &str = "session order and reads form a cycle";
 
 /// A guarantee that each session has by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,15 +58,19 @@ struct Visible {
     sources: VisibleSources,
     /// True if the edges are known dependencies too. A writer that reaches the one that was read then needs no demand.
     has_known_edges: bool,
+    /// True if the earlier writes of a reader's own session are visible.
+    has_own_session: bool,
 }
 
-/// Which of the writers from which a transaction reads are visible to each of its reads.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum VisibleSources {
-    #[default]
-    None,
-    Earlier,
-    All,
+/// How to find the writes that are visible through paths.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Method {
+    /// With [clocks](super::clocks) if there are many writers in few chains, and otherwise with [bits](super::reach).
+    Cheapest,
+    #[cfg(test)]
+    Clocks,
+    #[cfg(test)]
+    Bits,
 }
 
 /// What is needed to judge a weak level.
@@ -71,10 +78,11 @@ pub(super) struct Weak<'a> {
     pub(super) store: &'a CommittedStore,
     pub(super) objects: Objects,
     pub(super) order: &'a PrecedenceEdges,
-    pub(super) stop: Stop<'a>,
+    pub(super) budget: &'a Budget<'a>,
+    pub(super) method: Method,
 }
 
-fn number(length: usize) -> u32 {
+pub(super) fn number(length: usize) -> u32 {
     u32::try_from(length).expect("fewer than 2^32 transactions")
 }
 
@@ -131,16 +139,12 @@ impl Weak<'_> {
 
     /// Finds out whether a level up to causal holds.
     pub(super) fn judge(&self, level: Level) -> LevelOutcome {
-        let mut known: Vec<_> = self.write_edges().chain(self.order_edges()).collect();
-        if level >= Level::ReadCommitted {
-            known.extend(self.read_edges());
-        }
-
-        let graph = Graph::new(self.nodes(), &known);
-        if let Some(cycle) = graph.shortest() {
-            return LevelOutcome::Broken(vec![cycle]);
-        }
-
+        let known = || {
+            let reads = self
+                .read_edges()
+                .take_while(|_| level >= Level::ReadCommitted);
+            self.write_edges().chain(self.order_edges()).chain(reads)
+        };
         let visible = match level {
             // The writers from which the transaction has read so far are visible.
             Level::MonotonicAtomicView => Visible {
@@ -149,14 +153,14 @@ impl Weak<'_> {
             },
             Level::ReadAtomic => self.of_atomic_reads(),
             Level::Causal => self.of_causes(),
-            _ => return LevelOutcome::Holds(Vec::new()),
+            _ => Visible::default(),
         };
         self.demand(&visible, known, &[])
     }
 
     /// Finds out whether sessions have a guarantee.
     pub(super) fn guarantee(&self, guarantee: Guarantee) -> LevelOutcome {
-        let known: Vec<_> = self.write_edges().chain(self.read_edges()).collect();
+        let known = || self.write_edges().chain(self.read_edges());
 
         let txns = self.txns();
         // The graph has layers, and a path leads from one to the next. With monotonic reads, for example, a write
@@ -218,6 +222,14 @@ impl Weak<'_> {
 
     /// Makes the transactions visible from which a transaction has read, and those that must precede it.
     fn of_atomic_reads(&self) -> Visible {
+        if self.order.precedence == Precedence::Session {
+            return Visible {
+                sources: VisibleSources::All,
+                has_own_session: true,
+                ..Visible::default()
+            };
+        }
+
         Visible {
             edges: self
                 .order_edges()
@@ -243,25 +255,53 @@ impl Weak<'_> {
     }
 
     /// Adds all demands to the known edges, and looks for a cycle.
-    fn demand(&self, visible: &Visible, mut known: Vec<Edge>, follows: &[Edge]) -> LevelOutcome {
-        let mut demands = Demands {
-            store: self.store,
-            known: FxHashMap::default(),
-            places: places(self.store, self.objects),
-            broken: None,
-        };
-
-        self.read_by(visible.sources, &mut demands);
-        if let Some(broken) = demands.broken.take() {
-            return LevelOutcome::Broken(vec![self.explained(&known, broken)]);
-        }
-        if !visible.edges.is_empty()
-            && let Err(why) = self.reached(visible, &mut demands)
-        {
+    fn demand<I: Iterator<Item = Edge>>(
+        &self,
+        visible: &Visible,
+        known: impl Fn() -> I,
+        follows: &[Edge],
+    ) -> LevelOutcome {
+        if let Err(why) = self.budget.spend(self.store.size()) {
             return LevelOutcome::Undecided(why);
         }
-        if let Some(broken) = demands.broken.take() {
-            return LevelOutcome::Broken(vec![self.explained(&known, broken)]);
+
+        let mut demands = Demands::new(self.store, self.objects);
+        demands.read_by(visible.sources);
+        if visible.has_own_session {
+            demands.written_in_sessions();
+        }
+        let reached = match visible.edges.is_empty() || demands.broken.is_some() {
+            true => Ok(()),
+            false => self.reached(visible, &mut demands),
+        };
+
+        // Most histories have no cycle, and need no reasons for their edges.
+        let edges = known()
+            .chain(follows.iter().copied())
+            .map(|edge| edge.ends());
+        let edges = Vec::from_iter(edges.chain(demands.known.keys().copied()));
+        if demands.broken.is_none() && Graph::new(self.nodes(), &edges).order().is_some() {
+            return reached.map_or_else(LevelOutcome::Undecided, |()| {
+                LevelOutcome::Holds(Vec::new())
+            });
+        }
+
+        let cycle = self.simplest_cycle(known().collect(), follows, demands);
+        LevelOutcome::Broken(Vec::from_iter(cycle))
+    }
+
+    /// Returns a cycle of known edges if there is one, and otherwise one with demands.
+    fn simplest_cycle(
+        &self,
+        mut known: Vec<Edge>,
+        follows: &[Edge],
+        demands: Demands<'_>,
+    ) -> Option<Vec<Edge>> {
+        if let Some(cycle) = Graph::new(self.nodes(), &known).shortest() {
+            return Some(cycle);
+        }
+        if let Some(broken) = demands.broken {
+            return Some(self.explained(&known, broken));
         }
 
         let mut found: Vec<_> = demands.known.into_iter().collect();
@@ -274,71 +314,49 @@ impl Weak<'_> {
             key,
             guess: reader,
         }));
-        match Graph::new(self.nodes(), &known).shortest() {
-            Some(cycle) => LevelOutcome::Broken(vec![cycle]),
-            None => LevelOutcome::Holds(Vec::new()),
-        }
-    }
-
-    /// Adds the demands of the writers from which each transaction has read.
-    fn read_by(&self, sources: VisibleSources, demands: &mut Demands<'_>) {
-        if sources == VisibleSources::None {
-            return;
-        }
-
-        let (mut by_key, mut writers, mut found) = (Vec::new(), Vec::new(), Vec::new());
-        let mut start = 0;
-        // The reads of a transaction are adjacent, in the order of its steps.
-        for reads in self.store.reads.chunk_by(|one, next| one.txn == next.txn) {
-            for (index, read) in (start..).zip(reads) {
-                let writer = self.store.keys[read.key as usize].writer(read.source);
-                writers.extend(writer.filter(|it| *it != read.txn).map(|it| (it, index)));
-                by_key.push((read.key, index));
-            }
-            start += reads.len();
-            by_key.sort_unstable();
-            writers.sort_unstable();
-            writers.dedup_by_key(|it| it.0);
-
-            for (writer, first_read) in writers.drain(..) {
-                let mut add = |index| {
-                    if sources == VisibleSources::All || first_read < index {
-                        found.push((index, first_read, writer));
-                    }
-                };
-                // Either of the two transactions may be huge, so the smaller one is traversed.
-                let writes = self.store.writes(writer);
-                if writes.len() < by_key.len() {
-                    for key in writes {
-                        let same = &by_key[by_key.partition_point(|it| it.0 < *key)..];
-                        same.iter()
-                            .take_while(|it| it.0 == *key)
-                            .for_each(|it| add(it.1));
-                    }
-                } else {
-                    by_key
-                        .iter()
-                        .filter(|it| writes.binary_search(&it.0).is_ok())
-                        .for_each(|it| add(it.1));
-                }
-            }
-
-            by_key.clear();
-            found.sort_unstable();
-            for (index, _, writer) in found.drain(..) {
-                demands.add(writer, index);
-            }
-        }
+        Graph::new(self.nodes(), &known).shortest()
     }
 
     /// Adds the demands of writes that are visible through paths.
     fn reached(&self, visible: &Visible, demands: &mut Demands<'_>) -> Result<(), String> {
-        let edges = visible.edges.iter();
-        let edges: Vec<_> = edges
-            .map(|(from, to)| Edge::new(*from, *to, Why::Structure))
-            .collect();
-        let graph = Graph::new(visible.nodes.max(self.nodes()), &edges);
+        let graph = Graph::new(visible.nodes.max(self.nodes()), &visible.edges);
+        let chains = visible.has_known_edges.then(|| self.chains()).flatten();
+        let Some(chains) = chains else {
+            return self.reached_by_bits(visible, &graph, demands);
+        };
 
+        let order = graph.order().ok_or(CYCLIC)?;
+        let reads = Graph::new(
+            self.store.keys.len(),
+            &Vec::from_iter(Access::reads(self.store)),
+        );
+        chains.visible_writes(
+            self.store,
+            (&graph, &order),
+            &reads,
+            self.budget,
+            |writer, access| {
+                demands.add(writer, access.read.expect("only reads were given") as usize);
+            },
+        )
+    }
+
+    /// Returns the chains of writers, if clocks are to be used.
+    fn chains(&self) -> Option<Chains> {
+        let chains = Chains::of(self.store, self.order.precedence);
+        chains.filter(|chains| match self.method {
+            Method::Cheapest => chains.are_few(self.store),
+            #[cfg(test)]
+            method => method == Method::Clocks,
+        })
+    }
+
+    fn reached_by_bits(
+        &self,
+        visible: &Visible,
+        graph: &Graph<(u32, u32)>,
+        demands: &mut Demands<'_>,
+    ) -> Result<(), String> {
         let relevant = self.relevant();
         let is_relevant = |txn: TxnId| relevant.as_ref().is_none_or(|all| all[txn as usize]);
         let writers =
@@ -355,7 +373,7 @@ impl Weak<'_> {
             let reader = self.store.reads[place].txn;
             visible.last_layer * self.txns() + reader
         };
-        let mut reach = Reachability::new(&graph).ok_or("session order and reads form a cycle")?;
+        let mut reach = Reachability::new(graph).ok_or(CYCLIC)?;
         // Writers with similar positions are followed together, and only as far as there are readers of their keys.
         writers.sort_by_key(|writer| reach.place(*writer));
         let limit = if visible.has_known_edges {
@@ -365,10 +383,7 @@ impl Weak<'_> {
         };
         let mut of_key = vec![Sources::default(); self.store.keys.len()];
         for block in writers.chunks(SOURCES) {
-            if (self.stop)() {
-                return Err("the check was stopped".to_owned());
-            }
-
+            let mut steps = graph.len() / NODES_PER_STEP;
             let mut keys = Vec::new();
             for (place, writer) in block.iter().enumerate() {
                 for key in self.store.writes(*writer) {
@@ -387,7 +402,9 @@ impl Weak<'_> {
                 if let (true, Source::Loose(writer)) = (visible.has_known_edges, read.source) {
                     seen.remove(reach.sources_of(writer));
                 }
+                steps += 1;
                 for source in seen.common(of_key[read.key as usize]) {
+                    steps += 1;
                     if block[source] != read.txn {
                         demands.add(block[source], *place);
                     }
@@ -404,6 +421,7 @@ impl Weak<'_> {
             if demands.broken.is_some() {
                 break;
             }
+            self.budget.spend(steps)?;
         }
         Ok(())
     }
@@ -464,58 +482,5 @@ impl Weak<'_> {
             ..Edge::new(reader, writer, Why::ReadWrite)
         });
         cycle
-    }
-}
-
-/// For each key, returns the rank of each writer in the order that reads have shown. Loose writers come last.
-fn places(store: &CommittedStore, objects: Objects) -> FxHashMap<(u32, TxnId), u32> {
-    let mut places = FxHashMap::default();
-    if objects == Objects::Registers {
-        return places;
-    }
-    for (number, key) in (0..).zip(&store.keys) {
-        places.extend(
-            (1..)
-                .zip(&key.chain)
-                .map(|(index, txn)| ((number, *txn), index)),
-        );
-        places.extend(key.loose.iter().map(|txn| ((number, *txn), u32::MAX)));
-    }
-    places
-}
-
-/// Pairs of writers, of which the first must have written before the second.
-struct Demands<'a> {
-    store: &'a CommittedStore,
-    /// For each pair, a key and a reader that demand it.
-    known: FxHashMap<(TxnId, TxnId), (u32, TxnId)>,
-    places: FxHashMap<(u32, TxnId), u32>,
-    /// A writer that was visible to a reader of the initial state, and the key.
-    broken: Option<(TxnId, TxnId, u32)>,
-}
-
-impl Demands<'_> {
-    /// Records that a write was visible to a read, so it came before the write that was read.
-    fn add(&mut self, writer: TxnId, read: usize) {
-        let read = &self.store.reads[read];
-        let key: &KeyWriters = &self.store.keys[read.key as usize];
-        let is_late = match read.source {
-            // The initial state of a register is older than all writes.
-            Source::Chain(place) => {
-                let at = self.places.get(&(read.key, writer));
-                at.is_none_or(|at| *at > place)
-            }
-            Source::Loose(_) => false,
-        };
-
-        let found = key.writer(read.source);
-        if is_late && writer != read.txn && found != Some(writer) {
-            self.broken.get_or_insert((writer, read.txn, read.key));
-        } else if let Source::Loose(found) = read.source
-            && found != writer
-        {
-            let entry = self.known.entry((writer, found));
-            entry.or_insert((read.key, read.txn));
-        }
     }
 }

@@ -98,6 +98,11 @@ pub(super) struct CommittedStore {
 }
 
 impl CommittedStore {
+    /// Returns the number of transactions, reads and writes.
+    pub(super) fn size(&self) -> usize {
+        self.txns.len() + self.reads.len() + self.writes.len()
+    }
+
     /// Returns the keys that a transaction wrote, sorted.
     pub(super) fn writes(&self, txn: TxnId) -> &[u32] {
         &self.writes[self.write_numbers(txn)]
@@ -107,6 +112,18 @@ impl CommittedStore {
     pub(super) fn write_numbers(&self, txn: TxnId) -> Range<usize> {
         let end = |txn: TxnId| self.txns[txn as usize].writes_end as usize;
         txn.checked_sub(1).map_or(0, end)..end(txn)
+    }
+
+    /// Returns the index of each transaction's first read, and the end of the last one.
+    pub(super) fn starts_of_reads(&self) -> Vec<u32> {
+        let mut starts = vec![0; self.txns.len() + 1];
+        for read in &self.reads {
+            starts[read.txn as usize + 1] += 1;
+        }
+        for txn in 1..starts.len() {
+            starts[txn] += starts[txn - 1];
+        }
+        starts
     }
 
     /// Returns the transactions in the order of their completions, and then those that crashed.

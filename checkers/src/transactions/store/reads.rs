@@ -5,6 +5,8 @@
 //! future, and if it reads `[1]`, its own append is missing. If another transaction reads `[1 2]`, it has seen only
 //! half of T2.
 
+use std::hint::black_box;
+
 use super::recorded::{NIL, TransactionReader, TxnStep, narrowed};
 use super::{ExternalRead, Source};
 use crate::transactions::anomaly::AnomalyKind;
@@ -68,6 +70,17 @@ impl<'a, 'h> ReadSources<'a, 'h> {
             touched: vec![Touched::new(NIL); reader.keys.names.len()],
             reader,
             seen,
+        }
+    }
+
+    /// Looks up the writers of some reads. In a loop that does nothing else, the processor fetches many at once.
+    pub(super) fn fetch<'s>(&self, steps: impl Iterator<Item = &'s (u32, TxnStep)>) {
+        let writers = steps.filter_map(|(key, step)| match step {
+            TxnStep::Read { found } => self.reader.writes[*key as usize].get(found),
+            _ => None,
+        });
+        if self.reader.objects == Objects::Registers {
+            black_box(writers.fold(0, |all, it| all ^ self.seen.ids[it.by as usize]));
         }
     }
 

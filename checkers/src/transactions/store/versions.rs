@@ -10,6 +10,9 @@ use super::{CommittedStore, KeyWriters, Txn};
 use crate::transactions::anomaly::Anomaly;
 use crate::transactions::objects::Objects;
 
+/// For how many transactions the writers are fetched into the processor's cache at once.
+const FETCHED_TOGETHER: u32 = 64;
+
 impl TransactionReader<'_> {
     /// Returns which transactions committed: those that say so, and those with an unknown outcome whose writes somebody
     /// has seen.
@@ -101,8 +104,13 @@ impl TransactionReader<'_> {
             lengths: &lengths,
             initial,
         };
+        store.reads.reserve(raws.steps.len() - store.writes.len());
         let mut sources = ReadSources::new(&mut self, seen);
+        let mut ahead = raws.steps();
         for (raw, steps) in (0..).zip(raws.steps()) {
+            if raw % FETCHED_TOGETHER == 0 {
+                sources.fetch(ahead.by_ref().take(FETCHED_TOGETHER as usize).flatten());
+            }
             if ids[raw as usize] != NIL {
                 sources.find(raw, steps, &mut store.reads);
             }

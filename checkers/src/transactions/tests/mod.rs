@@ -8,10 +8,13 @@ use std::collections::BTreeMap;
 use tribunal_histories::synthetic::ANOMALIES;
 use tribunal_histories::{History, Invalid, Synthesis, SyntheticModel, Value};
 
-use super::report::Levels;
-use super::weak::Guarantee;
+use super::budget::Budget;
+use super::levels::Levels;
+use super::precedence::PrecedenceEdges;
+use super::strong::LevelOutcome;
+use super::weak::{Guarantee, Method, Weak};
 use super::{Objects, REGISTERS, store};
-use crate::isolation::{LEVELS, Precedence};
+use crate::isolation::{Isolation, LEVELS, Level, Precedence};
 use random::Random;
 
 /// Returns how many histories are tried. `TRANSACTIONS` in the environment asks for more.
@@ -42,7 +45,7 @@ fn agrees(objects: Objects) {
             0 => Precedence::Session,
             _ => Precedence::RealTime,
         };
-        let mut levels = Levels::new(&history, &store, objects, strongest, &|| false);
+        let mut levels = Levels::new((&history, &store), objects, strongest, &[], &|| false);
         levels.judge_all();
         let place = |what: &str| format!("history {number}: {what}\n{}", shown(&history));
         for (precedence, of_order) in Precedence::ALL.into_iter().zip(expected.levels) {
@@ -60,7 +63,7 @@ fn agrees(objects: Objects) {
         for (place_of, ((guarantee, name), expected)) in expected.enumerate() {
             // Guarantees are only about committed transactions.
             if !levels
-                .holds(Precedence::None, crate::isolation::Level::ReadCommitted)
+                .holds(Precedence::None, Level::ReadCommitted)
                 .unwrap_or(false)
             {
                 continue;
@@ -106,6 +109,65 @@ fn registers_are_judged_as_the_definitions_say() {
 }
 
 #[test]
+fn a_requested_level_gets_the_same_answer_by_every_method() {
+    let (mut random, budget) = (Random(1), Budget::unlimited(&|| false));
+    for (number, objects) in
+        (0..count()).zip([Objects::Lists, Objects::Registers].into_iter().cycle())
+    {
+        let (txns, history) = random::history(&mut random, objects);
+        let expected = brute_force::judge(&txns, objects).levels;
+        let start = store::Start::of(&Value::Nil);
+        let store = store::read(&history, objects, start, &|| false)
+            .ok()
+            .unwrap();
+
+        let (level, precedence) = (
+            LEVELS[number as usize % 9].level,
+            Precedence::ALL[number as usize / 18 % 3],
+        );
+        let asked = [Isolation { level, precedence }];
+        let mut levels = Levels::new(
+            (&history, &store),
+            objects,
+            Precedence::RealTime,
+            &asked,
+            &|| false,
+        );
+        levels.judge_all();
+        let holds = expected[precedence as usize][level as usize];
+        assert_eq!(
+            levels.holds(precedence, level),
+            Some(holds),
+            "{}",
+            shown(&history)
+        );
+
+        let order = PrecedenceEdges::of(&store, precedence);
+        for level in [Level::ReadAtomic, Level::Causal]
+            .into_iter()
+            .filter(|_| store.anomalies.is_empty())
+        {
+            for method in [Method::Clocks, Method::Bits] {
+                let weak = Weak {
+                    store: &store,
+                    objects,
+                    order: &order,
+                    budget: &budget,
+                    method,
+                };
+                let holds = matches!(weak.judge(level), LevelOutcome::Holds(_));
+                assert_eq!(
+                    holds,
+                    expected[precedence as usize][level as usize],
+                    "{level} {precedence:?}\n{}",
+                    shown(&history)
+                );
+            }
+        }
+    }
+}
+
+#[test]
 fn an_excerpt_changes_no_answer() {
     let mut excerpts = 0;
     for (seed, anomaly) in (0..32).zip(ANOMALIES.iter().cycle()) {
@@ -128,7 +190,15 @@ fn an_excerpt_changes_no_answer() {
         };
 
         let strongest = Precedence::RealTime;
-        let levels = || Levels::new(&history, &store, Objects::Registers, strongest, &|| false);
+        let levels = || {
+            Levels::new(
+                (&history, &store),
+                Objects::Registers,
+                strongest,
+                &[],
+                &|| false,
+            )
+        };
         let (mut with, mut without) = (levels(), levels());
         excerpts += usize::from(without.drop_excerpt());
         with.judge_all();
