@@ -40,7 +40,7 @@ pub(crate) static METHODS: &[Row] = &[
     row(&AppendMonitor,                    0,           0,      0),
     row(&ZonesOfParts,            NONTRIVIAL,           0,      0),
     row(&EarlyBounds,             NONTRIVIAL,      20_000,      0),
-    row(&ImpossibleSums,          NONTRIVIAL,           0,      0),
+    row(&ImpossibleSums,          NONTRIVIAL,  50_000_000,    500),
     row(&Pairing(ObjectKind::Fifo),        0,           0,      0),
     row(&Pairing(ObjectKind::Lifo),        0,           0,      0),
     row(&Pairing(ObjectKind::Priority),    0,           0,      0),

@@ -2,12 +2,14 @@
 //!
 //! For example, a counter begins with 0, and `add 1` has returned. Then `add 2` and `add 4` are in flight while a read
 //! returns 6. Updates that have returned count, and updates in flight may count. So 1, 3, 5 and 7 are possible, and 6
-//! is not. The possible sums are stored as a bit set, to which one update after the other is added. So the time does
-//! not explode with the number of crashed updates.
+//! is not. One sweep keeps the total of the updates that have returned, and the possible sums of the crashed ones as a
+//! bit set. So a read only costs as much as the updates that overlap it.
 //!
 //! **Sound:** whatever the order, a read comes after all that had returned before it began, and before all that began
 //! after it had returned. **Not complete:** reads that are possible one by one but contradict each other are left to
 //! the search.
+
+use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
@@ -19,6 +21,9 @@ use crate::model::{Call, Calls};
 
 /// The widest range of sums that is examined.
 const SPREAD_MAX: u64 = 1 << 18;
+
+/// The most updates that are visited, in all attempts together, to leave some out of an explanation.
+const EXPLAINING_STEPS_MAX: usize = 2_000_000;
 
 /// A read whose result no set of updates adds up to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,46 +43,37 @@ impl Method for ImpossibleSums {
         "impossible-sums"
     }
 
-    fn decide(&self, object: &mut Object<'_>, _: u64) -> Option<Found> {
+    fn decide(&self, object: &mut Object<'_>, work_max: u64) -> Option<Found> {
         let wrong = object
             .model()
             .has_sums()
-            .then(|| find(object.model(), object.calls()))??;
+            .then(|| find(object.model(), object.calls(), work_max))??;
         object.method = sums::METHOD_NAME;
         Some(Found::Stuck(wrong.position, Reason::Sum(wrong)))
     }
 }
 
 /// Finds the first read that no order explains. Returns `None` if there is none, or if the object has no sums.
-fn find(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<WrongSum> {
+fn find(model: &AnyModel, calls: &Calls<AnyOp>, mut work: u64) -> Option<WrongSum> {
     let sums = Sums::from_calls(model, calls)?;
-    let mut reads: Vec<_> = sums
-        .calls
-        .iter()
-        .filter_map(|(call, effect)| match effect {
-            Effect::Read(digest) => Some((call.returned()?, *call, *digest)),
-            Effect::Update(_) => None,
-        })
-        .collect();
-    // Of all wrong reads, the one that returned first tells how early the history fails.
-    reads.sort_by_key(|(returned, ..)| *returned);
+    let reads = sums.calls.iter().filter_map(|(call, effect)| match effect {
+        Effect::Read(digest) => call.returned().map(|_| (*call, &sums.found[digest])),
+        Effect::Update(_) => None,
+    });
+    let reads = Vec::from_iter(reads);
 
-    let accounts = (0..sums.least.len()).map(|account| Account::of(&sums, account));
-    let accounts: Vec<_> = accounts.collect();
-    for (position, read, digest) in reads {
-        let found = &sums.found[&digest];
-        let wrong = accounts.iter().zip(found).find(|(account, found)| {
-            let is_sure = |update: &Update| update.counts_for(&read);
-            !account.can_be(**found, &read, is_sure)
-        });
-        if let Some((account, found)) = wrong {
-            return Some(WrongSum {
-                position,
-                operations: account.explain(*found, &read),
-            });
-        }
-    }
-    None
+    // Of all wrong reads, the one that returned first tells how early the history fails.
+    let accounts = Account::all(&sums);
+    let wrong = accounts.iter().enumerate().filter_map(|(index, account)| {
+        let reads = reads.iter().map(|(read, found)| (*read, found[index]));
+        Some((account, account.first_wrong(reads, &mut work)?))
+    });
+    let (account, (read, found)) = wrong.min_by_key(|(_, (read, _))| read.returned())?;
+
+    Some(WrongSum {
+        position: read.returned()?,
+        operations: account.explain(found, &read),
+    })
 }
 
 /// The updates of one sum, sorted by invocation.
@@ -98,63 +94,112 @@ impl Update {
 }
 
 impl Account {
-    fn of(sums: &Sums, account: usize) -> Self {
-        let mut updates = Vec::new();
+    fn all(sums: &Sums) -> Vec<Self> {
+        let mut accounts = Vec::from_iter(sums.least.iter().map(|_| Self(Vec::new())));
         for (call, effect) in &sums.calls {
             let Effect::Update(class) = effect else {
                 continue;
             };
-            let changes = sums.changes[*class as usize].by.iter();
-            let own = changes.filter(|(other, _)| *other == account);
-            let by: i64 = own.map(|(_, by)| by).sum();
-            if by != 0 {
-                updates.push(Update { call: *call, by });
+            for (account, by) in &sums.changes[*class as usize].by {
+                let updates = &mut accounts[*account].0;
+                // A transfer may have the same account on both sides.
+                let earlier = updates.pop_if(|it| it.call.invoked() == call.invoked());
+                let by = by + earlier.map_or(0, |it| it.by);
+                updates.extend((by != 0).then_some(Update { call: *call, by }));
             }
         }
-        Self(updates)
+        accounts
+    }
+
+    /// Returns the impossible read that returned first, among reads that are sorted by invocation. Gives up when `work`
+    /// is used up.
+    fn first_wrong(
+        &self,
+        reads: impl Iterator<Item = (Call, i64)>,
+        work: &mut u64,
+    ) -> Option<(Call, i64)> {
+        let (mut total, mut crashed, mut in_flight) = (0, SubsetSums::default(), Vec::new());
+        let (mut later, mut overlapping) = (&self.0[..], SubsetSums::default());
+
+        let mut wrong: Option<(Call, i64)> = None;
+        for (read, found) in reads {
+            let end = wrong.and_then(|(wrong, _)| wrong.returned());
+            if *work == 0 || end.is_some_and(|end| end < read.invoked()) {
+                break;
+            }
+
+            let mut steps = 0;
+            while let [update, rest @ ..] = later
+                && update.call.invoked() < read.invoked()
+            {
+                match update.call.required {
+                    true => in_flight.push(*update),
+                    false => steps += crashed.add(update.by),
+                }
+                later = rest;
+            }
+            let returned = in_flight.extract_if(.., |it| it.counts_for(&read));
+            total += returned.map(|it| it.by).sum::<i64>();
+
+            steps += in_flight.len() as u64;
+            if found != total && end.is_none_or(|end| read.returned() < Some(end)) {
+                overlapping.clear();
+                for update in in_flight.iter().chain(begun(later, &read)) {
+                    steps += overlapping.add(update.by);
+                }
+                if !overlapping.may_add_up(&crashed, found - total, &mut steps) {
+                    wrong = Some((read, found));
+                }
+            }
+            *work = work.saturating_sub(steps);
+        }
+        wrong
     }
 
     /// Returns whether a read can have found this sum, if the updates for which `is_sure` is true count and the others
     /// may count.
-    fn can_be(&self, found: i64, read: &Call, is_sure: impl Fn(&Update) -> bool) -> bool {
-        let returned = read.returned().unwrap_or(usize::MAX);
-        let mut missing = found;
-        let mut others: FxHashMap<i64, u64> = FxHashMap::default();
-        let begun = self.0.iter();
-        for update in begun.take_while(|update| update.call.invoked() < returned) {
-            if is_sure(update) {
-                missing -= update.by;
-            } else {
-                *others.entry(update.by).or_default() += 1;
+    fn can_be(&self, found: i64, read: &Call, mut is_sure: impl FnMut(&Update) -> bool) -> bool {
+        let (mut missing, mut others) = (found, FxHashMap::<i64, u64>::default());
+        for update in begun(&self.0, read) {
+            match is_sure(update) {
+                true => missing -= update.by,
+                false => *others.entry(update.by).or_default() += 1,
             }
         }
-        if missing == 0 {
-            return true;
+
+        // Equal updates are taken in groups of 1, 2, 4 and so on, which make up every count.
+        let mut sums = SubsetSums::default();
+        for (by, mut left) in BTreeMap::from_iter(others) {
+            let mut group = 1;
+            while left > 0 {
+                let taken = left.min(group);
+                sums.add(by * taken.cast_signed());
+                (left, group) = (left - taken, 2 * group);
+            }
         }
-        let mut others: Vec<_> = others.into_iter().collect();
-        others.sort();
-        adds_up(missing, &others)
+        missing == 0 || sums.may_have(missing)
     }
 
-    /// Returns the read, and as few updates as are needed to make it wrong.
+    /// Returns the read, and as few updates as a limited search needs to make it wrong.
     fn explain(&self, found: i64, read: &Call) -> Vec<usize> {
         let sure = self.0.iter().filter(|update| update.counts_for(read));
         let mut sure: Vec<usize> = sure.map(|update| update.call.invoked()).collect();
-        let mut size = sure.len().next_power_of_two();
+        let mut attempts = 0..EXPLAINING_STEPS_MAX / (1 + begun(&self.0, read).count());
+
         // An update is dropped if the read is still wrong when that update may or may not count. Halves are tried, then
         // quarters, and so on.
+        let mut size = sure.len().next_power_of_two();
         while size > 0 {
-            let mut kept: Vec<usize> = Vec::new();
-            for (index, chunk) in sure.chunks(size).enumerate() {
-                let rest = sure.chunks(size).skip(index + 1).flatten();
-                let without: Vec<usize> = kept.iter().chain(rest).copied().collect();
-                let is_sure =
-                    |update: &Update| without.binary_search(&update.call.invoked()).is_ok();
-                if self.can_be(found, read, is_sure) {
-                    kept.extend_from_slice(chunk);
+            let mut start = 0;
+            while start < sure.len() && attempts.next().is_some() {
+                let end = sure.len().min(start + size);
+                let mut kept = sure[..start].iter().chain(&sure[end..]).peekable();
+                let is_sure = |update: &Update| kept.next_if_eq(&&update.call.invoked()).is_some();
+                match self.can_be(found, read, is_sure) {
+                    true => start = end,
+                    false => drop(sure.drain(start..end)),
                 }
             }
-            sure = kept;
             size /= 2;
         }
 
@@ -164,106 +209,138 @@ impl Account {
     }
 }
 
-/// Returns whether some of these numbers add up to a sum. Each number comes with how often it can be used. Returns true
-/// if that would take too long to find out.
-fn adds_up(sum: i64, numbers: &[(i64, u64)]) -> bool {
-    let spread = numbers
+/// Returns the first of some sorted updates, as far as they began before a read returned.
+fn begun<'a>(updates: &'a [Update], read: &Call) -> impl Iterator<Item = &'a Update> + use<'a> {
+    let returned = read.returned().unwrap_or(usize::MAX);
+    updates
         .iter()
-        .map(|(number, count)| number.unsigned_abs().saturating_mul(*count));
-    let spread = spread.fold(0, u64::saturating_add);
-    if spread > SPREAD_MAX {
-        return true;
-    }
-    // To leave out a negative number is the same as to add its opposite to the sum of all numbers.
-    let negative = numbers.iter().filter(|(number, _)| *number < 0);
-    let least: i64 = negative
-        .map(|(number, count)| number * count.cast_signed())
-        .sum();
-    let Some(wanted) = sum
-        .checked_sub(least)
-        .and_then(|sum| u64::try_from(sum).ok())
-    else {
-        return false;
-    };
-    if wanted > spread {
-        return false;
-    }
-
-    let mut possible = Bits::new(spread);
-    for (number, count) in numbers {
-        let mut left = *count;
-        let mut some = 1;
-        while left > 0 {
-            let taken = some.min(left);
-            possible.add(number.unsigned_abs() * taken);
-            left -= taken;
-            some *= 2;
-        }
-    }
-    possible.has(wanted)
+        .take_while(move |it| it.call.invoked() < returned)
 }
 
-/// A set of possible sums, one bit for each.
-struct Bits(Vec<u64>);
+/// The sums of all subsets of some numbers.
+struct SubsetSums {
+    /// The smallest sum, and how far the greatest is from it.
+    least: i64,
+    spread: u64,
+    /// A bit for each sum from the smallest on. They are not kept beyond [`SPREAD_MAX`].
+    bits: Vec<u64>,
+}
 
-impl Bits {
-    /// Returns the set {0}, with room for sums up to `greatest`.
-    fn new(greatest: u64) -> Self {
-        let words = usize::try_from(greatest / 64 + 1).expect("bounded");
-        let mut bits = vec![0; words];
-        bits[0] = 1;
-        Self(bits)
-    }
-
-    /// Adds every sum that includes one more number.
-    fn add(&mut self, number: u64) {
-        let words = usize::try_from(number / 64).expect("bounded");
-        let bits = u32::try_from(number % 64).expect("less than 64");
-        for index in (words..self.0.len()).rev() {
-            let from = index - words;
-            let mut moved = self.0[from] << bits;
-            if bits > 0 && from > 0 {
-                moved |= self.0[from - 1] >> (64 - bits);
-            }
-            self.0[index] |= moved;
+impl Default for SubsetSums {
+    fn default() -> Self {
+        Self {
+            least: 0,
+            spread: 0,
+            bits: vec![1],
         }
     }
+}
 
-    fn has(&self, sum: u64) -> bool {
-        let word = usize::try_from(sum / 64).expect("bounded");
-        self.0
-            .get(word)
-            .is_some_and(|word| word >> (sum % 64) & 1 == 1)
+impl SubsetSums {
+    fn clear(&mut self) {
+        (self.least, self.spread) = (0, 0);
+        self.bits.clear();
+        self.bits.push(1);
+    }
+
+    /// Adds one more number, and returns the steps that this took.
+    fn add(&mut self, number: i64) -> u64 {
+        // To leave out a negative number is the same as to add its opposite to the smallest sum.
+        self.least += number.min(0);
+        self.spread += number.unsigned_abs();
+        if self.spread > SPREAD_MAX {
+            return 1;
+        }
+
+        self.bits.resize(self.spread as usize / 64 + 1, 0);
+        let (words, bits) = (
+            number.unsigned_abs() as usize / 64,
+            number.unsigned_abs() % 64,
+        );
+        for index in (words..self.bits.len()).rev() {
+            let from = index - words;
+            let mut moved = self.bits[from] << bits;
+            if bits > 0 && from > 0 {
+                moved |= self.bits[from - 1] >> (64 - bits);
+            }
+            self.bits[index] |= moved;
+        }
+        self.bits.len() as u64
+    }
+
+    /// Returns false if no subset has this sum.
+    fn may_have(&self, sum: i64) -> bool {
+        let index = u64::try_from(sum - self.least).ok();
+        index.filter(|it| *it <= self.spread).is_some_and(|index| {
+            self.spread > SPREAD_MAX || self.bits[index as usize / 64] >> (index % 64) & 1 == 1
+        })
+    }
+
+    /// Returns false if no subset of these and of other numbers has this sum.
+    fn may_add_up(&self, others: &Self, sum: i64, steps: &mut u64) -> bool {
+        let greatest = |sums: &Self| sums.least + sums.spread.cast_signed();
+        let first = self.least.max(sum - greatest(others));
+        let last = greatest(self).min(sum - others.least);
+
+        (first..=last).any(|own| {
+            *steps += 1;
+            self.spread.max(others.spread) > SPREAD_MAX
+                || self.may_have(own) && others.may_have(sum - own)
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::adds_up;
+    use std::collections::BTreeSet;
 
-    #[test]
-    fn the_example_of_this_module() {
-        // 2 and 4 make 6, but the 1 counts as well.
-        assert!(!adds_up(5, &[(2, 1), (4, 1)]));
-        assert!(adds_up(6, &[(2, 1), (4, 1)]));
-        assert!(adds_up(-4, &[(-3, 2), (2, 1)]));
-        assert!(!adds_up(-5, &[(-3, 2), (2, 1)]));
-        assert!(!adds_up(9, &[(2, 4)]) && !adds_up(-1, &[(2, 4)]));
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Returns whether a read is possible, by listing all sums.
+    fn is_possible(updates: &[Update], (read, found): (Call, i64), sure: &[usize]) -> bool {
+        let mut sums = BTreeSet::from([0]);
+        for update in begun(updates, &read) {
+            let with = BTreeSet::from_iter(sums.iter().map(|sum| sum + update.by));
+            sums = match sure.contains(&update.call.invoked()) {
+                true => with,
+                false => &sums | &with,
+            };
+        }
+        sums.contains(&found)
     }
 
-    #[test]
-    fn all_sums_of_few_numbers_are_found_and_no_others() {
-        let numbers = [(-70, 2), (-3, 3), (5, 2), (64, 1), (130, 2)];
-        let mut sums = std::collections::BTreeSet::from([0]);
-        for (number, count) in numbers {
-            for _ in 0..count {
-                let more: Vec<i64> = sums.iter().map(|sum| sum + number).collect();
-                sums.extend(more);
+    proptest! {
+        #[test]
+        fn the_sweep_finds_the_first_read_that_no_subset_explains(
+            calls in prop::collection::vec((0..6_usize, 0..5_u8, prop::sample::select(&[-70_i64, -3, 1, 2, 5, 64][..])), 1..24),
+            error in -2..3_i64,
+        ) {
+            let (mut updates, mut reads, mut total) = (Vec::new(), Vec::new(), 0);
+            for (index, (length, kind, by)) in calls.into_iter().enumerate() {
+                let returned = (kind > 0).then_some(100 * (index + length) + 1 + index);
+                let call = Call::new(100 * index, returned, kind > 0);
+                match kind {
+                    0..3 => updates.push(Update { call, by }),
+                    3 => reads.push((call, total)),
+                    _ => reads.push((call, total + error)),
+                }
+                total += if kind < 3 { by } else { 0 };
             }
-        }
-        for sum in -200..400 {
-            let count = numbers.map(|(number, count)| (number, count));
-            assert_eq!(adds_up(sum, &count), sums.contains(&sum), "{sum}");
+
+            let wrong = reads.iter().copied().filter(|read| {
+                let sure = updates.iter().filter(|it| it.counts_for(&read.0));
+                !is_possible(&updates, *read, &Vec::from_iter(sure.map(|it| it.call.invoked())))
+            });
+            let expected = wrong.min_by_key(|(read, _)| read.returned());
+            let account = Account(updates.clone());
+            prop_assert_eq!(account.first_wrong(reads.iter().copied(), &mut { u64::MAX }), expected);
+            prop_assert_eq!(account.first_wrong(reads.iter().copied(), &mut 0), None);
+
+            if let Some((read, found)) = expected {
+                prop_assert!(!is_possible(&updates, (read, found), &account.explain(found, &read)));
+            }
         }
     }
 }
