@@ -21,6 +21,9 @@ const LONG: usize = 2_000;
 const WORK_MAX: u64 = 400_000;
 const STATES_MAX: u64 = 50_000;
 
+/// Each state tries every suspect, so it counts once more for this many of them.
+const SUSPECTS_PER_STATE: u64 = 128;
+
 /// If there are more suspects than this, all are named instead of being tested one by one.
 const SUSPECTS_MAX: usize = 8;
 
@@ -80,7 +83,9 @@ pub(crate) fn culprits(
         known: known_at(model, history, &known, impossible.prefix),
         last: impossible.last,
         limits: Limits {
-            states_max: limits.states_max.min(STATES_MAX),
+            states_max: limits
+                .states_max
+                .min(STATES_MAX / (1 + failed.len() as u64 / SUSPECTS_PER_STATE)),
             ..limits
         },
         stop,

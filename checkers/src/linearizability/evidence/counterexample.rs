@@ -7,7 +7,7 @@
 use tribunal_histories::Value;
 
 use super::brute_force::{EveryOrder, try_every_order};
-use super::minimal::{BRUTE_FORCE_STEPS_MAX, Disagreement, Minimizer, Prefix, confirm};
+use super::minimal::{Disagreement, Minimizer, Prefix, brute_force_steps, confirm};
 use crate::linearizability::exact::windows::{Window, Windows};
 use crate::linearizability::exact::{Outcome, search};
 use crate::linearizability::heuristics::pairing;
@@ -361,7 +361,7 @@ impl Judge<'_> {
         let all = self.calls(partition);
         let before = known_at(model, history, &all, position);
         let core = calls(model, history, &operations);
-        let tried = try_every_order(model, &core, BRUTE_FORCE_STEPS_MAX);
+        let tried = try_every_order(model, &core, brute_force_steps(&core));
         Core {
             key: partition.key.clone(),
             impossible: history.pair(position).unwrap_or(position),

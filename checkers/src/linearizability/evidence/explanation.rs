@@ -2,6 +2,8 @@
 //!
 //! For example: "client 1's read returned 0 after client 0's write 1 had completed".
 
+use std::collections::BTreeSet;
+
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::verdict::Core;
@@ -146,7 +148,10 @@ impl<'a> CoreStory<'a> {
         };
         let saw = self.saw(&self.last, &seen);
         if others.is_empty() {
-            return match self.source(&seen, |source| self.precedes(&self.last, source)) {
+            return match self
+                .sources(&seen)
+                .find(|source| self.precedes(&self.last, source))
+            {
                 Some(later) => format!("{saw} before {} began", self.name(&later)),
                 None => self.aborted().unwrap_or_else(|| {
                     format!("{saw}, which no earlier operation can have produced")
@@ -161,12 +166,10 @@ impl<'a> CoreStory<'a> {
 
         // The most informative sentence comes first: the value was there and is overwritten; or another value was
         // there; or somebody has already seen another value.
+        let first_stored = self.sources(&seen).filter_map(|it| it.returned).min();
         let overwritten = earlier().find(|other| {
-            let stored = self.stores(other).is_some_and(|stored| stored != seen);
-            stored
-                && self
-                    .source(&seen, |source| self.precedes(source, other))
-                    .is_some()
+            self.stores(other).is_some_and(|stored| stored != seen)
+                && first_stored.is_some_and(|returned| returned < other.invoked)
         });
         if let Some(over) = overwritten {
             return format!("{saw} after {} had overwritten it", self.name(over));
@@ -221,23 +224,20 @@ impl<'a> CoreStory<'a> {
         Some(format!("{last} observed {culprit}, which had failed"))
     }
 
-    /// Finds an operation that stored a value and for which `place` is true, in the core or outside it.
-    fn source(&self, value: &Value, place: impl Fn(&Operation) -> bool) -> Option<Operation> {
+    /// Returns the operations that stored a value, in the core or outside it.
+    fn sources(&self, value: &Value) -> impl Iterator<Item = Operation> {
         let id = self.history.values().find(value);
         // Function names are compared by their ids, because there may be millions of operations.
         let names = self.history.functions().iter();
         let stored: Vec<_> = names.map(|name| StoredBy::by(name)).collect();
-        self.history.operations().find(|other| {
+        self.history.operations().filter(move |other| {
             let is_stored = match stored[other.function.number()] {
                 StoredBy::Argument => Some(other.input) == id,
                 StoredBy::Second => self.stores(other).as_ref() == Some(value),
                 StoredBy::Nil => value.is_nil(),
                 StoredBy::EmptyRemoval => false,
             };
-            is_stored
-                && other.key == self.last.key
-                && other.outcome != Outcome::Fail
-                && place(other)
+            is_stored && other.key == self.last.key && other.outcome != Outcome::Fail
         })
     }
 
@@ -305,12 +305,13 @@ impl<'a> CoreStory<'a> {
             clauses.push(format!("likewise for {more}"));
         }
 
-        let related = |one: &Operation| relations.iter().any(|(a, b)| a == one || b == one);
+        let related =
+            BTreeSet::from_iter(relations.iter().flat_map(|it| [it.0.invoked, it.1.invoked]));
         // Operations that overlap with all others are not part of any clause.
         let free: Vec<_> = self
             .operations
             .iter()
-            .filter(|one| !related(one))
+            .filter(|one| !related.contains(&one.invoked))
             .map(|one| self.name(one))
             .collect();
         if clauses.is_empty() {
@@ -334,15 +335,20 @@ impl<'a> CoreStory<'a> {
     /// Returns the pairs of operations of which one returned before the other began, except those that follow from
     /// other pairs.
     fn relations(&self) -> Vec<(Operation, Operation)> {
+        let mut operations = self.operations.clone();
+        operations.sort_by_key(|it| it.invoked);
+
         let mut relations = Vec::new();
         for before in &self.operations {
-            for after in &self.operations {
-                let between = |middle: &Operation| {
-                    self.precedes(before, middle) && self.precedes(middle, after)
-                };
-                if self.precedes(before, after) && !self.operations.iter().any(between) {
-                    relations.push((*before, *after));
+            let later = &operations[operations.partition_point(|it| !self.precedes(before, it))..];
+            // Whatever begins after one of these has returned comes after `before` by way of that one.
+            let mut first_return = usize::MAX;
+            for after in later {
+                if after.invoked > first_return {
+                    break;
                 }
+                first_return = first_return.min(after.returned.unwrap_or(usize::MAX));
+                relations.push((*before, *after));
             }
         }
         relations

@@ -33,7 +33,7 @@ const SEARCHES_MAX: u64 = 12;
 const WINDOW_FIRST: usize = 64;
 
 /// The most steps of the brute force that confirms a core.
-pub(crate) const BRUTE_FORCE_STEPS_MAX: usize = 1_000_000;
+const BRUTE_FORCE_STEPS_MAX: usize = 1_000_000;
 
 /// Below this many calls, a core gets all of these steps.
 const BRUTE_FORCE_CALLS: usize = 50;
@@ -347,9 +347,7 @@ pub(crate) fn confirm(
     calls: &Calls<AnyOp>,
     core: Core,
 ) -> Result<Core, Disagreement> {
-    // The steps take longer the more calls there are, so a large core gets fewer of them.
-    let steps_max = BRUTE_FORCE_STEPS_MAX / (calls.len() / BRUTE_FORCE_CALLS + 1).pow(2);
-    let tried = try_every_order(model, calls, steps_max);
+    let tried = try_every_order(model, calls, brute_force_steps(calls));
     let core = Core {
         confirmed: tried == EveryOrder::None,
         ..core
@@ -358,4 +356,9 @@ pub(crate) fn confirm(
         EveryOrder::Order(_) => Err(Disagreement(core)),
         EveryOrder::None | EveryOrder::TooMany => Ok(core),
     }
+}
+
+/// Returns how many steps brute force may take. Each costs more if there are more calls.
+pub(crate) fn brute_force_steps(calls: &Calls<AnyOp>) -> usize {
+    BRUTE_FORCE_STEPS_MAX / (calls.len() / BRUTE_FORCE_CALLS + 1).pow(2)
 }

@@ -214,14 +214,15 @@ impl Automaton {
         }
     }
 
-    /// Returns all states that can be reached from the initial one, if there are at most `states_max`.
-    pub(crate) fn closure(&mut self, states_max: usize) -> Option<Vec<StateId>> {
+    /// Returns all states that can be reached from the initial one, if there are at most `states_max` and
+    /// that takes at most `work_max`.
+    pub(crate) fn closure(&mut self, states_max: usize, work_max: u64) -> Option<Vec<StateId>> {
         let number = |index: usize| u32::try_from(index).expect("fewer than 2^32 fit in memory");
         let mut from = 0;
         while from < self.states.items.len() {
             for class in 0..number(self.classes()) {
                 self.step(number(from), class);
-                if self.states.items.len() > states_max {
+                if self.states.items.len() > states_max || self.work > work_max {
                     return None;
                 }
             }

@@ -133,7 +133,9 @@ impl<'a> Search<'a> {
         returns.retain(|call| calls[*call as usize].returned().is_some());
         let start = match start {
             Start::Initial => vec![0],
-            Start::Any => automaton.closure(START_STATES_MAX).unwrap_or_default(),
+            Start::Any => automaton
+                .closure(START_STATES_MAX, work_max)
+                .unwrap_or_default(),
         };
         Self {
             observers: automaton.observers(),
