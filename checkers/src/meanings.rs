@@ -53,7 +53,12 @@ pub(crate) fn of_model(make: MakeModel, history: &History, request: &CheckReques
     // with both, but a register does not.
     for operation in history.operations() {
         match operation.outcome {
-            Outcome::Ok if history.values().int(operation.output).is_some() => {}
+            Outcome::Ok if operation.output.is_small_integer() => {}
+            Outcome::Ok
+                if history
+                    .values()
+                    .stored(operation.output)
+                    .is_some_and(|it| !has_nil(it)) => {}
             Outcome::Ok if has_nil(&history.value(operation.output)) => {
                 let recorded = Recorded::of(history, &operation, true);
                 let differs = chosen.operation(&recorded) != other_nil.operation(&recorded);

@@ -134,24 +134,41 @@ impl Contents {
         }
     }
 
-    /// Returns, for each element that nobody saw again and that has to leave before another one, the event before which
-    /// that must happen.
+    /// Returns, for each element that nobody saw again and that has to leave, the event before which that must happen:
+    /// another element leaves, or the container is found empty.
     fn deadlines(
         &self,
-        leaves_before: fn(&ElementTimes, &ElementTimes) -> bool,
+        leaves_before: impl Fn(&ElementTimes, &ElementTimes) -> bool,
     ) -> BTreeMap<u32, u32> {
         const COMPARED_MAX: usize = 20_000_000;
-        let unseen = self.elements.iter().filter(|element| element.take == NEVER);
-        if unseen.clone().count().saturating_mul(self.elements.len()) > COMPARED_MAX {
-            return BTreeMap::new();
+
+        let mut taken = Vec::from_iter(self.elements.iter().filter(|it| it.take != NEVER));
+        taken.sort_by_key(|it| it.take_returned);
+        let mut emptied = Vec::from_iter(self.empty_removals.iter().map(|it| it.returned));
+        for index in (1..emptied.len()).rev() {
+            emptied[index - 1] = emptied[index - 1].min(emptied[index]);
         }
-        let due = unseen.filter_map(|element| {
-            let others = self.elements.iter().filter(|other| other.take != NEVER);
-            let later = others.filter(|other| leaves_before(element, other));
-            let first = later.map(|other| other.take_returned).min()?;
-            Some((element.put_invoked, first))
-        });
-        due.collect()
+
+        let (mut deadlines, mut compared) = (BTreeMap::new(), 0);
+        for element in self.elements.iter().filter(|it| it.take == NEVER) {
+            let empty =
+                (self.empty_removals).partition_point(|it| it.invoked < element.put_returned);
+            let empty = emptied.get(empty).copied().unwrap_or(NEVER);
+
+            let later =
+                &taken[taken.partition_point(|it| it.take_returned < element.put_returned)..];
+            let later = later.iter().take_while(|it| it.take_returned < empty);
+            let first = later
+                .inspect(|_| compared += 1)
+                .find(|it| leaves_before(element, it));
+            let deadline = first.map_or(empty, |it| it.take_returned);
+
+            if compared > COMPARED_MAX {
+                return BTreeMap::new();
+            }
+            deadlines.extend((deadline != NEVER).then_some((element.put_invoked, deadline)));
+        }
+        deadlines
     }
 
     /// Takes back what crashed removals were assigned.

@@ -4,37 +4,45 @@
 //! when writing it (Ahamad et al., *Causal memory*, 1995: program order and reads-from). If several changes wrote the
 //! same value, its author is unknown.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{Process, SortedMap, Value};
+use tribunal_histories::{Process, Value};
 
 use super::{ConvergenceOp, Op};
 
-/// The changes that are known: for each process, the position of the latest one. Each operation has a copy
-/// of this vector clock, so it is a flat map.
+/// The changes that are known: the position of the latest one of each process, sorted by process. Operations share
+/// this vector clock until they learn something.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Past(SortedMap<Process, usize>);
+pub(super) struct Past(Rc<[(u32, u32)]>);
+
+/// Returns the entry that a change makes in a clock.
+fn entry(change: &Op) -> (u32, u32) {
+    let client = match change.operation.process {
+        Process::Client(number) => number,
+        Process::Nemesis => u32::MAX,
+    };
+    // A history has fewer than 2³² events.
+    (client, change.operation.invoked as u32)
+}
 
 impl Past {
     /// Returns whether a change is known.
     pub(super) fn has(&self, change: &Op) -> bool {
-        let process = change.operation.process;
-        self.0
-            .get(&process)
-            .is_some_and(|latest| *latest >= change.operation.invoked)
+        let (client, position) = entry(change);
+        let found = self.0.binary_search_by_key(&client, |it| it.0);
+        found.is_ok_and(|index| self.0[index].1 >= position)
     }
 
-    fn add(&mut self, change: &Op) {
-        let latest = self.0.entry(change.operation.process).or_default();
-        *latest = change.operation.invoked.max(*latest);
-    }
-
-    fn join(&mut self, other: &Self) {
-        for (process, position) in &other.0 {
-            let latest = self.0.entry(*process).or_default();
-            *latest = (*position).max(*latest);
-        }
+    /// Learns a change, and other changes with it.
+    fn learn(&mut self, change: &Op, others: &Self) {
+        // The sort merges the sorted parts in one pass.
+        let mut all = [&self.0, &others.0, &[entry(change)][..]].concat();
+        all.sort_by_key(|(client, position)| (*client, Reverse(*position)));
+        all.dedup_by_key(|it| it.0);
+        self.0 = all.into();
     }
 }
 
@@ -64,15 +72,15 @@ pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> BTreeMap<u
         let author = saw.and_then(|value| authors.get(&(&op.key, value)).copied().flatten());
         if let Some(author) = author
             && let Some(past) = pasts.get(&author.operation.invoked)
+            && !mine.has(author)
         {
-            mine.join(past);
-            mine.add(author);
+            mine.learn(author, past);
         }
         // Whoever reads this value later learns what its author knew at this point.
         if begins {
             pasts.insert(invoked, mine.clone());
         } else if op.gives().is_some() && op.happened() {
-            mine.add(op);
+            mine.learn(op, &Past::default());
         }
     }
     pasts

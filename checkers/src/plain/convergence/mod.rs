@@ -300,7 +300,7 @@ fn wrong_value(
     let ConvergenceOp::Read(value) = &read.what else {
         return None;
     };
-    if all.allow(read, value, &all.last(&is_visible), pasts) {
+    if all.allow(read, value, &is_visible, pasts) {
         return None;
     }
 
