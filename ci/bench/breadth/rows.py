@@ -151,13 +151,22 @@ def timed_formats() -> Iterator[Row]:
         yield replace(plain, name=name, command=f"tribunal check {file} -m kv", setup=setup)
 
 
+# Our names for AWDIT's levels, which all include the order of sessions.
+AWDIT_LEVELS = {
+    "read-committed": "strong-session-monotonic-atomic-view",
+    "read-atomic": "strong-session-read-atomic",
+    "causal": "strong-session-causal",
+}
+
+
 def untimed_formats() -> Iterator[Row]:
     usual, command, size = Shape(10, 4), check("txn-rw-register"), 200_000
     for level in ANOMALIES:
         peer = f"awdit check --isolation {level} --report-mode first $FILE"
+        asked = f"{command} --level {AWDIT_LEVELS[level]}"
         for shape in (usual, Shape(500, 4), Shape(10, 50), Shape(500, 50)):
             name, make = f"format plume, {level}, {shape}", partial(untimed, "plume", shape, level)
-            yield from variants(name, f"{command} --level {level}", size, "invalid" * (shape == usual), make, peer)
+            yield from variants(name, asked, size, "invalid" * (shape == usual), make, peer)
 
     yield Row("format plume, all levels", command, size // 5, untimed("plume", usual, "", "plain"))
     for form in ("awdit", "dbcop"):
