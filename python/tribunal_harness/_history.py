@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from tribunal_harness._violation import Violation
+
 
 @dataclass
 class Operation:
@@ -33,14 +35,6 @@ class Operation:
     def precedes(self, other: "Operation") -> bool:
         """Returns whether this operation had completed when the other began."""
         return self.ended is not None and self.ended < other.began
-
-
-class Violation(AssertionError):
-    """An invariant does not hold. The report shows the operations that prove it."""
-
-    def __init__(self, why: str, *operations: Operation) -> None:
-        super().__init__(why)
-        self.operations = operations
 
 
 def read_history(lines: Iterable[str]) -> list[Operation]:

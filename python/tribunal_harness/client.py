@@ -2,7 +2,11 @@
 
 import json
 import sys
-from typing import Any
+
+# Importing `typing` would slow down each start of a client.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
 
 _READS = ("read", "local-read", "poll", "assign")
 
@@ -35,7 +39,7 @@ def serve(client: object, *, reusable: bool = False) -> None:
         sys.stdout = replies
 
 
-def _perform(client: object, operation: dict[str, Any]) -> dict[str, Any]:
+def _perform(client: object, operation: "dict[str, Any]") -> "dict[str, Any]":
     name = operation["f"]
     method = getattr(client, name.replace("-", "_"), None)
     if method is None:
