@@ -9,3 +9,4 @@ pub(crate) mod node;
 pub(crate) mod owner;
 pub(crate) mod program;
 pub(crate) mod remote;
+mod sock_diag;

@@ -8,17 +8,19 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
+use std::fs;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use procfs::net::{TcpNetEntry, TcpState, UdpState, tcp, tcp6};
-use procfs::process::{FDTarget, Process, all_processes};
+use procfs::process::{Process, all_processes};
 use rustix::process::{Pid, Signal, kill_process};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, Host};
 use tribunal_virtual_time::nodes::{self, OpenPort};
 
+use super::sock_diag;
 use crate::config::topology::{NODES_MAX, ProcessOwner};
 use crate::platform::hosts::{host_of_clients, host_of_node};
 
@@ -40,10 +42,27 @@ pub(crate) struct Processes {
     run: String,
     /// The processes that we started ourselves.
     known: Arc<Mutex<BTreeMap<i32, ProcessOwner>>>,
+    /// The other processes that have opened connections, and may open more.
+    callers: Arc<Mutex<Vec<Caller>>>,
     /// True if clients are cut off together with their node.
     is_client_cut: bool,
     /// True if the processes run in a world, where each must be placed on its owner's host.
     pub(super) in_world: bool,
+}
+
+/// A process of ours that we have not started ourselves.
+#[derive(Clone, Copy, Debug)]
+struct Caller {
+    process: i32,
+    /// Tells it from a later process with the same number.
+    started: u64,
+    owner: ProcessOwner,
+}
+
+impl Caller {
+    fn exists(&self) -> bool {
+        start_of(self.process) == Some(self.started)
+    }
 }
 
 static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -54,6 +73,7 @@ impl Processes {
         Self {
             run: format!("{}-{number}", std::process::id()),
             known: Arc::default(),
+            callers: Arc::default(),
             is_client_cut,
             in_world: false,
         }
@@ -132,14 +152,35 @@ impl Processes {
     /// is not ours.
     pub(crate) fn owner_of_connection(&self, ends: [SocketAddr; 2]) -> Option<ProcessOwner> {
         let ends = ends.map(canonical);
-        let mut sockets = sockets();
-        let socket =
-            sockets.find(|socket| [socket.local_address, socket.remote_address] == ends)?;
-        let has_it = |(process, _): &(i32, _)| sockets_of(*process).any(|it| it == socket.inode);
-        // Searching all processes takes longer.
-        let known = self.lock().clone().into_iter().find(has_it);
-        let owner = known.or_else(|| self.all().into_iter().find(has_it));
-        owner.map(|(_, owner)| owner)
+        // A sandbox or a kernel may lack `sock_diag`. A connection without an owner would pass through every partition.
+        let inode = sock_diag::inode(ends).ok();
+        let inode = inode.or_else(|| inode_in_tables(ends));
+        self.owner_of_socket(inode.filter(|inode| *inode != 0)?)
+    }
+
+    /// Looks among the likely processes first, because a search of all those of the machine takes much longer.
+    fn owner_of_socket(&self, inode: u64) -> Option<ProcessOwner> {
+        let has_it = |process| sockets_of(process).any(|it| it == inode);
+        let callers = || self.callers.lock().unwrap_or_else(PoisonError::into_inner);
+
+        let known = self.lock().clone();
+        if let Some((_, owner)) = known.into_iter().find(|it| has_it(it.0)) {
+            return Some(owner);
+        }
+        let earlier = callers().clone();
+        if let Some(caller) = earlier.iter().find(|it| has_it(it.process) && it.exists()) {
+            return Some(caller.owner);
+        }
+
+        let (process, owner) = self.all().into_iter().find(|it| has_it(it.0))?;
+        let mut callers = callers();
+        callers.retain(|it| it.process != process && it.exists());
+        callers.extend(start_of(process).map(|started| Caller {
+            process,
+            started,
+            owner,
+        }));
+        Some(owner)
     }
 
     /// Returns all open sockets with their owners.
@@ -214,6 +255,17 @@ fn sockets() -> impl Iterator<Item = TcpNetEntry> {
     })
 }
 
+/// Returns the inode of the socket at the first of two ends of a connection. This takes milliseconds.
+fn inode_in_tables(ends: [SocketAddr; 2]) -> Option<u64> {
+    let socket = sockets().find(|it| [it.local_address, it.remote_address] == ends);
+    socket.map(|it| it.inode)
+}
+
+/// Returns when a process has started, in ticks since the machine has.
+fn start_of(process: i32) -> Option<u64> {
+    Some(Process::new(process).ok()?.stat().ok()?.starttime)
+}
+
 /// Returns the open ports of a process, which may be in another network namespace.
 fn ports_of(id: i32) -> Vec<OpenPort> {
     let own = Vec::from_iter(sockets_of(id));
@@ -249,38 +301,102 @@ fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 
-/// Returns the numbers of the sockets that a process has open.
+/// Returns the inodes of the sockets that a process has open. This takes one system call for each file, where
+/// [`Process::fd`] takes four.
 fn sockets_of(process: i32) -> impl Iterator<Item = u64> {
-    let files = Process::new(process).and_then(|process| process.fd());
-    let files = files.into_iter().flatten().flatten();
-    files.filter_map(|file| match file.target {
-        FDTarget::Socket(inode) => Some(inode),
-        _ => None,
+    let files = fs::read_dir(format!("/proc/{process}/fd"));
+    files.into_iter().flatten().flatten().filter_map(|file| {
+        let target = fs::read_link(file.path()).ok()?;
+        let inode = target.to_str()?.strip_prefix("socket:[")?;
+        inode.strip_suffix(']')?.parse().ok()
     })
 }
 
 #[cfg(test)]
 mod tests {
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
+    use std::os::fd::OwnedFd;
     use std::process::Command;
 
     use tribunal_test_needs::needs;
 
     use super::*;
 
-    #[test]
-    fn the_process_at_the_end_of_a_connection_is_known() {
+    /// Returns a listener and a connection to it for each version of IP, and for IPv4 through IPv6 sockets.
+    fn connections() -> impl Iterator<Item = (TcpListener, TcpStream)> {
         let four = IpAddr::from(Ipv4Addr::LOCALHOST);
         let mapped = IpAddr::from(Ipv4Addr::LOCALHOST.to_ipv6_mapped());
         let six = IpAddr::from(Ipv6Addr::LOCALHOST);
 
-        for (listen, connect) in [(four, four), (four, mapped), (mapped, four), (six, six)] {
+        let pairs = [(four, four), (four, mapped), (mapped, four), (six, six)];
+        pairs.into_iter().filter_map(move |(listen, connect)| {
             let Ok(listener) = TcpListener::bind((listen, 0)) else {
                 assert_eq!(listen, six, "only IPv6 may be missing");
-                continue;
+                return None;
             };
             let port = listener.local_addr().unwrap().port();
-            let stream = TcpStream::connect((connect, port)).unwrap();
+            Some((listener, TcpStream::connect((connect, port)).unwrap()))
+        })
+    }
+
+    #[test]
+    fn netlink_and_the_tables_name_the_same_socket() {
+        for (listener, stream) in connections() {
+            let (accepted, theirs) = listener.accept().unwrap();
+            let [theirs, ours] = [theirs, accepted.local_addr().unwrap()].map(canonical);
+
+            for (socket, ends) in [(&stream, [theirs, ours]), (&accepted, [ours, theirs])] {
+                let inode = rustix::fs::fstat(socket).unwrap().st_ino;
+                assert_eq!(sock_diag::inode(ends).unwrap(), inode, "{ends:?}");
+                assert_eq!(inode_in_tables(ends), Some(inode), "{ends:?}");
+            }
+
+            // The first of these has the address of the listener.
+            let nobody = SocketAddr::new(ours.ip(), 1);
+            for ends in [[ours, nobody], [nobody, ours]] {
+                let error = sock_diag::inode(ends).unwrap_err();
+                assert_eq!(error.kind(), std::io::ErrorKind::NotFound, "{ends:?}");
+                assert_eq!(inode_in_tables(ends), None);
+            }
+        }
+    }
+
+    #[needs(shell)]
+    #[test]
+    fn a_caller_that_we_have_not_started_is_remembered() {
+        let (listener, stream) = connections().next().unwrap();
+        let (accepted, theirs) = listener.accept().unwrap();
+        let processes = Processes::new(true);
+        let owner = || processes.owner_of_connection([theirs, accepted.local_addr().unwrap()]);
+
+        let node = ProcessOwner::Node(NodeId(1));
+        let mut daemon = Command::new("sleep")
+            .arg("60")
+            .env(VARIABLE, processes.mark(node))
+            .stdin(OwnedFd::from(stream))
+            .spawn()
+            .unwrap();
+        // A program has its environment only after it has begun.
+        while processes.of(NodeId(1)).is_empty() {
+            std::thread::yield_now();
+        }
+        assert_eq!([owner(), owner()], [Some(node); 2]);
+        assert_eq!(processes.callers.lock().unwrap().len(), 1);
+
+        // An earlier process with the same number says nothing about this one.
+        processes.callers.lock().unwrap()[0] = Caller {
+            process: daemon.id().cast_signed(),
+            started: 0,
+            owner: ProcessOwner::Node(NodeId(0)),
+        };
+        assert_eq!(owner(), Some(node));
+        daemon.kill().unwrap();
+        daemon.wait().unwrap();
+    }
+
+    #[test]
+    fn the_process_at_the_end_of_a_connection_is_known() {
+        for (listener, stream) in connections() {
             let (accepted, theirs) = listener.accept().unwrap();
             let ours = accepted.local_addr().unwrap();
             let processes = Processes::new(true);
