@@ -107,7 +107,7 @@ impl Options {
         if clock == Clock::Stepped
             && let Some(timer) = self.try_out(&plans)?
         {
-            (clock, worlds) = self.without_steps(serialized, &mut session, &directory)?;
+            (clock, worlds) = self.without_steps(serialized, &directory)?;
             plans = self.plans(&clock, &directory)?;
             advise(&match &clock {
                 Clock::Real(why) => format!(
@@ -136,7 +136,6 @@ impl Options {
     fn without_steps(
         &self,
         serialized: &Json,
-        session: &mut Session<'_>,
         directory: &Path,
     ) -> Result<(Clock, Option<Worlds>), Failure> {
         let clock = Clock::virtual_if_possible();
@@ -147,7 +146,6 @@ impl Options {
         let seed = self.seeds.range(self.default_seeds(&clock))?.start;
         Ok(match worlds[0].try_out(seed, true, &interrupted) {
             Ok(run) => {
-                session.add_time(run.took);
                 worlds[0].keep(run);
                 (clock, Some(worlds))
             }

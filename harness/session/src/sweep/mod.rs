@@ -6,7 +6,7 @@ mod regressions;
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tribunal_engine::conclude::Conclusion;
@@ -24,7 +24,7 @@ use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::{Ending, RunFolder, write_history, write_trace};
 use tribunal_report::pages::html;
-use tribunal_report::progress::note;
+use tribunal_report::progress::{note, now};
 use tribunal_report::terminal::{self, Detail};
 use tribunal_report::{Fact, Report, assertions, json, summary};
 
@@ -48,8 +48,8 @@ pub struct Session<'a> {
     name: String,
     folder: RunFolder,
     events: RefCell<EventLog>,
-    /// The duration of a run that was made before the sweep.
-    earlier: Duration,
+    /// When the work began. An audit makes or starts its first run before the sweep, and that time counts too.
+    pub began: Instant,
     /// The file for what a search has learned.
     corpus: Option<PathBuf>,
     regressions: Regressions,
@@ -125,18 +125,13 @@ impl<'a> Session<'a> {
             name,
             folder,
             events: RefCell::new(events),
-            earlier: Duration::ZERO,
+            began: now(),
             corpus: None,
             regressions,
             facts: Vec::new(),
             subject_file: None,
             programs: None,
         })
-    }
-
-    /// Adds the duration of a run that was made before the sweep.
-    pub fn add_time(&mut self, time: Duration) {
-        self.earlier += time;
     }
 
     /// Sets the file in which a search saves what it has learned.
@@ -165,12 +160,13 @@ impl<'a> Session<'a> {
             accept_untested: &self.verdict.accept_untested,
             interrupted: &INTERRUPTED,
         };
+        let earlier = self.began.elapsed();
         let mut observer = Observer::new(&self, subjects, &test, what);
         let results = test.run(subjects, &mut observer);
         let seen = observer.finish();
 
         let mut results = results?;
-        results.conclusion.elapsed += self.earlier;
+        results.conclusion.elapsed += earlier;
         Ok(self.report(subjects, what, (seeds, options), &results, seen))
     }
 
@@ -228,7 +224,8 @@ impl<'a> Session<'a> {
             && conclusion.finish != Finish::Interrupted
             && subject.repeat().has_steps()
         {
-            kept(self.keep_run(*subject, seed, first.map(|it| &it.run), options.run_limit));
+            let made = first.map(|it| &it.run).or(seen.recorded());
+            kept(self.keep_run(*subject, seed, made, options.run_limit));
         }
 
         let exit = self.verdict.exit(conclusion);
@@ -372,17 +369,18 @@ impl<'a> Session<'a> {
         summary::divergence(&divergence, subject.describe().determinism_advice)
     }
 
-    /// Stores the history and the trace of a single seed, whatever its verdict is. A failing run was recorded already.
+    /// Stores the history and the trace of a single seed, whatever its verdict is. Unless the run was `made` with a
+    /// trace, it is repeated.
     fn keep_run(
         &self,
         subject: &dyn Subject,
         seed: u64,
-        failing: Option<&Outcomes>,
+        made: Option<&Outcomes>,
         limit: Duration,
     ) -> Result<(), Failure> {
         let deadline = Deadline::in_time(limit);
         let record = || subject.run(seed, true, &|| interrupted() || deadline.is_over());
-        let outcomes = failing.cloned().unwrap_or_else(record);
+        let outcomes = made.cloned().unwrap_or_else(record);
         write_history(self.directory(), &outcomes.history)?;
 
         let Some(mut trace) = outcomes.trace else {

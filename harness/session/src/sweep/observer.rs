@@ -111,10 +111,9 @@ impl Listener for Observer<'_> {
                 .tick(&format!("running the kept failure {}", entry.id)),
             Phase::SweepBegan => {
                 self.progress.finish();
-                self.progress = Progress::towards(self.runs.unwrap_or(0), answer.quiet).with_clock(
-                    self.command.earlier,
-                    self.budget.map(|it| it + self.command.earlier),
-                );
+                let earlier = self.command.began.elapsed();
+                self.progress = Progress::towards(self.runs.unwrap_or(0), answer.quiet)
+                    .with_clock(earlier, self.budget.map(|it| it + earlier));
             }
             Phase::SweepEnded(swept) => {
                 self.progress.finish();
@@ -223,6 +222,12 @@ impl Listener for Observer<'_> {
 }
 
 impl Seen {
+    /// Returns the busiest run, if it has a trace already.
+    pub(super) fn recorded(&self) -> Option<&Outcomes> {
+        let (_, outcomes) = self.busiest.as_ref()?;
+        outcomes.trace.is_some().then_some(outcomes)
+    }
+
     /// Lists what was checked, apart from cluster properties.
     pub(super) fn checked(&self, assertions: &Assertions) -> impl Iterator<Item = Checked> {
         let assertions = assertions.iter().filter(|it| !it.is_missed());

@@ -121,3 +121,24 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
     says(&run("").with(69).err, &["use `--real-time`"]);
     run("--real-time --time-limit 1 --fail-on invalid").with(0);
 }
+
+/// The node cannot be faster than this, however idle the machine is.
+#[needs(python3)]
+#[test]
+fn the_time_of_the_first_run_is_reported() {
+    let program = r#"import json, sys, time
+while time.process_time() < 0.3:
+    pass
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    body.update(type=body["type"] + "_ok", in_reply_to=body["msg_id"])
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+    let place = Place::with("slow.py", program);
+    let flags = "--workload echo --nodes 1 --ops 5 --faults none --seed 0 --node-timeout 10m";
+    audit(&place, flags, "python3 slow.py").with(0);
+
+    let elapsed_ms = place.json("verdict.json")["conclusion"]["elapsed_ms"].as_u64();
+    assert!(elapsed_ms >= Some(250), "{elapsed_ms:?}");
+}

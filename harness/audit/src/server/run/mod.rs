@@ -132,6 +132,7 @@ impl Options {
         let corpus = self.corpus.as_deref().map(corpus::read).transpose()?;
         let corpus = corpus.unwrap_or_default();
 
+        let began = now();
         let mut first = None;
         if clock == Clock::Virtual && !self.virtual_time {
             match self.first_world(serialized, &audit, &corpus, &name, invocation)? {
@@ -161,6 +162,7 @@ impl Options {
 
         let mut session =
             Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
+        session.began = began;
         session.programs = Some(PROGRAMS);
         session.subject_file = self.text_for_page();
 
@@ -186,7 +188,7 @@ impl Options {
         session.run(&erased(&plans), &what, &self.seeds, &options)
     }
 
-    /// Counts the `first` run, if one was made already, and makes the worlds a search unless the user has named seeds.
+    /// Keeps the `first` run, if one was made already, and makes the worlds a search unless the user has named seeds.
     fn prepare_worlds(
         &self,
         worlds: &mut [InVirtualTime<Plan>],
@@ -199,7 +201,6 @@ impl Options {
         limit_jobs(worlds, options.jobs);
 
         if let Some(run) = first {
-            session.add_time(run.took);
             if is_search && !self.seeds.names_seeds() {
                 options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
             }
