@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use clap::builder::RangedU64ValueParser;
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::plan::workload::{self, ANY, TransactionShape};
 use tribunal_engine::search::sweep;
@@ -108,8 +109,11 @@ pub struct SimulationOptions {
     #[arg(value_parser = clap::builder::BoolishValueParser::new())]
     require_coverage: bool,
 
-    /// Maximum operations per run, not counting final reads (no limit with `--runtime live`)
+    /// Operations per run, not counting final reads (no limit with `--runtime live`)
+    ///
+    /// A run of at most the default size may end earlier if faults hold it up.
     #[arg(long, value_name = "N", default_value = "150", env = "TRIBUNAL_OPS")]
+    #[arg(value_parser = operation_count())]
     ops: usize,
 
     /// Number of clients
@@ -129,10 +133,9 @@ pub struct SimulationOptions {
     #[arg(value_parser = clap::value_parser!(u32).range(..=i64::from(RATE_MAX)))]
     rate: u32,
 
-    /// Stop a run after this many events. Its verdict is unknown
-    #[arg(long, value_name = "N", default_value = "300000")]
-    #[arg(env = "TRIBUNAL_MAX_EVENTS")]
-    max_events: u64,
+    /// Stop a run after this many events. Its verdict is unknown [default: 300000, or more for a longer run]
+    #[arg(long, value_name = "N", env = "TRIBUNAL_MAX_EVENTS")]
+    max_events: Option<u64>,
 
     /// The settings that the user has chosen, even if they have their default values.
     #[arg(skip)]
@@ -172,6 +175,10 @@ fn all_or_none(text: &str) -> Result<OnOff, &'static str> {
         "none" => Ok(OnOff::Off),
         _ => Err("expected `all` or `none`; only `tribunal explore` can check single properties"),
     }
+}
+
+fn operation_count() -> RangedU64ValueParser<usize> {
+    RangedU64ValueParser::new().range(..=workload::Options::SIMULATED_MAX as u64)
 }
 
 fn client_count(text: &str) -> Result<usize, String> {

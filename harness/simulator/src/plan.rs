@@ -21,6 +21,7 @@ use tribunal_engine::plan::nemesis::{
 use tribunal_engine::plan::recipe::{Part, Recipe};
 use tribunal_engine::plan::stream::Stream;
 use tribunal_engine::plan::workload;
+use tribunal_engine::util::parse::LONGEST;
 use tribunal_histories::{NodeId, NodeSet};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::any::{AnyConfig, Erasable, Implementation};
@@ -31,6 +32,9 @@ use crate::runtime::sim::Choice::{self, Latency, Pct, Random};
 use crate::runtime::sim::{Echoes, Pace, SYNC_MAX_US, Settings};
 
 pub use crate::runtime::sim::Driver;
+
+/// The most events of a run of the default size.
+const USUAL_EVENTS_MAX: u64 = 300_000;
 
 /// How the simulator chooses the next event.
 #[derive(Clone, Copy, Debug)]
@@ -105,8 +109,8 @@ pub struct Plan {
     pub properties: bool,
     /// The runtime.
     pub driver: Driver,
-    /// The most events that a run may have.
-    pub events_max: u64,
+    /// The most events that a run may have. `None` for a limit that [grows with the run](Self::events_max()).
+    pub events_max: Option<u64>,
     /// How long a healthy cluster may take to answer, in microseconds. `None` leaves it to the protocol's
     /// configuration.
     pub patience_us: Option<u64>,
@@ -129,16 +133,53 @@ pub struct Plan {
 impl Plan {
     /// Returns the options of the workload, with the number of nodes.
     pub fn workload_options(&self) -> workload::Options {
-        workload::Options {
-            nodes: self.nodes,
-            ..self.options
+        let mut options = self.options;
+        options.nodes = self.nodes;
+        if self.is_large() {
+            options.time_limit_us = LONGEST.as_micros() as u64;
+            options.processes = usize::MAX;
         }
+        options
+    }
+
+    /// Returns whether the operations do not fit into the default limits of time and processes. Then a run has no such
+    /// limits, and makes all its operations. A live run has no number of operations, and ends by time.
+    fn is_large(&self) -> bool {
+        let options = &self.options;
+        let is_slow = options.duration_us() >= workload::Options::default().time_limit_us;
+        options.operations < usize::MAX && (options.is_large() || is_slow)
+    }
+
+    /// Returns how many times as many clients there are as by default, rounded up.
+    fn crowding(&self) -> u64 {
+        let usual = workload::Options::default().concurrency;
+        self.options.concurrency.div_ceil(usual) as u64
+    }
+
+    /// Returns how many timeouts a healed cluster may take to answer. All clients begin their final operations at once,
+    /// so the more there are, the longer one may have to wait.
+    pub(crate) fn timeouts_to_answer(&self) -> u64 {
+        self.liveness_timeouts * self.crowding()
+    }
+
+    /// Returns the most events that a run may have. By default, that grows with its operations, their duration and
+    /// its clients.
+    pub fn events_max(&self) -> u64 {
+        if !self.is_large() {
+            return self.events_max.unwrap_or(USUAL_EVENTS_MAX);
+        }
+
+        let (options, usual) = (&self.options, workload::Options::default());
+        let more = options.operations.div_ceil(usual.operations) as u64;
+        let longer = options.duration_us().div_ceil(usual.duration_us());
+        let grown = USUAL_EVENTS_MAX.saturating_mul(more.max(longer).max(self.crowding()));
+        self.events_max.unwrap_or(grown)
     }
 
     /// Returns the options of the workload for a seed, and after how many operations all faults end.
     ///
-    /// Most guided runs are short, so that more of them fit in a second. And their faults end early, so that the cluster
-    /// has to answer writes again, and not only the final reads.
+    /// Unless the plan is large, most guided runs are short, so that more of them fit in a second. And their faults end
+    /// early, so that the cluster has to answer writes again, and not only the final reads.
     pub(crate) fn length(&self, seed: u64) -> (workload::Options, Option<u64>) {
         let mut options = self.workload_options();
         if !self.is_guided {
@@ -147,9 +188,10 @@ impl Plan {
 
         let mut draw = Stream::RUN_LENGTH.of(self.seed_of(Part::Network, seed));
         let with_faults = options.operations.div_ceil(5) * draw.pick(&[1, 2, 2, 4]);
-        options.operations = options
-            .operations
-            .min(with_faults + options.operations.div_ceil(10));
+        if !self.is_large() {
+            let shortened = with_faults + options.operations.div_ceil(10);
+            options.operations = options.operations.min(shortened);
+        }
         (options, Some(with_faults as u64))
     }
 
@@ -168,7 +210,7 @@ impl Plan {
             schedule: SCHEDULES[0],
             properties: true,
             driver: Driver::Madsim,
-            events_max: 300_000,
+            events_max: None,
             patience_us: None,
             liveness_timeouts: tribunal_exploration::PATIENCES,
             limits: Limits::default(),
@@ -339,16 +381,20 @@ impl Plan {
             _ => (10_000, 2_000),
         };
 
+        // Each retry may become an entry of a log. If many clients were as impatient as a few, it would grow faster than
+        // the cluster can commit it.
+        let client_patience_us = self.crowding() * patience_us;
+
         Settings {
             seed: self.seed_of(Part::Timing, seed),
             choice,
             latency_us: (slowest_us / 10, slowest_us),
             sync_us: (slowest_sync_us / 10, slowest_sync_us),
-            retry_us: patience_us,
-            redirect_us: patience_us / 10,
-            operation_timeout_us: 5 * patience_us,
-            liveness_us: self.liveness_timeouts * patience_us,
-            events_max: self.pace().slowed(self.events_max),
+            retry_us: client_patience_us,
+            redirect_us: client_patience_us / 10,
+            operation_timeout_us: 5 * client_patience_us,
+            liveness_us: self.timeouts_to_answer() * patience_us,
+            events_max: self.pace().slowed(self.events_max()),
         }
     }
 }

@@ -80,7 +80,7 @@ pub(crate) fn run(
 
 /// Returns the final operations of a run. If the nodes have to agree eventually, they have time for it.
 fn with_time_to_agree(plan: &Plan, last: Box<dyn Generator>) -> Box<dyn Generator> {
-    let time = sleep(plan.liveness_timeouts * USUAL_US);
+    let time = sleep(plan.timeouts_to_answer() * USUAL_US);
     if plan.conditions.eventually.is_empty() {
         last
     } else if plan.conditions.replaces_history {
@@ -212,12 +212,12 @@ fn judge_liveness(
                      {operation} got no response until the run ended.",
                     settings.liveness_us / 1_000
                 )),
-                None => judged.not_live(&operation, settings.liveness_us, plan.liveness_timeouts),
+                None => judged.not_live(&operation, settings.liveness_us, plan.timeouts_to_answer()),
             }
         }
         (End::EventsMax | End::Endless, None) => cut_short(format!(
             "the run reached its limit of {} events",
-            plan.events_max
+            plan.events_max()
         )),
     }
 }

@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use super::quantity;
 
+/// The longest duration that a flag accepts.
+pub const LONGEST: Duration = Duration::from_secs(365 * 24 * 3600);
+
 /// Parses a seed, which is decimal, or hexadecimal after `0x`.
 pub fn seed(text: &str) -> Result<u64, String> {
     let parsed = match text.strip_prefix("0x") {
@@ -36,8 +39,6 @@ pub fn seeds(text: &str) -> Result<Range<u64>, String> {
 
 /// Parses a duration such as `500ms` or `10m`. A bare number is seconds.
 pub fn seconds(text: &str) -> Result<Duration, String> {
-    const LONGEST: Duration = Duration::from_secs(365 * 24 * 3600);
-
     match quantity::duration(text).map_err(|error| error.to_string())? {
         duration if duration > LONGEST => Err("must be at most a year (8760h)".to_owned()),
         duration => Ok(duration),

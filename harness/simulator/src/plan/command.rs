@@ -28,7 +28,7 @@ pub fn of_run(plan: &Plan, runtime: &str, length: &str, seed: u64) -> String {
         format!("--schedule {}", plan.schedule.name),
         format!("--runtime {}", runtime),
         format!("--clients {clients} --keys {keys} --rate {rate}"),
-        format!("--max-events {}", plan.events_max),
+        format!("--max-events {}", plan.events_max()),
     ];
     parts.extend(options.transactions.flags());
     parts.push(length.to_owned());

@@ -200,7 +200,8 @@ impl Simulate {
         self
     }
 
-    /// Sets how many operations clients begin in a run at most, not counting the final reads.
+    /// Sets how many operations clients begin in a run, not counting the final reads: at most 100,000. A run of up to
+    /// 150, the default, may end earlier.
     #[must_use]
     pub fn operations(mut self, operations: usize) -> Self {
         self.plan.options.operations = operations;
@@ -388,6 +389,12 @@ fn check(plan: &Plan) -> Result<(), Failure> {
     if plan.options.concurrency == 0 {
         return Err(Failure::refused("a test needs at least one client"));
     }
+    let (operations, most) = (plan.options.operations, workload::Options::SIMULATED_MAX);
+    if operations > most {
+        return Err(Failure::refused(format!(
+            "a simulated run has at most {most} operations, not {operations}"
+        )));
+    }
     let checked = runner(plan.protocol).check(plan);
     checked.map_err(|error| Failure::refused(error.to_string()))
 }
@@ -396,7 +403,10 @@ fn check(plan: &Plan) -> Result<(), Failure> {
 fn patience_us(plan: &Plan) -> Option<u64> {
     let protocol = runner(plan.protocol).protocol()?;
     let config = plan.configuration(protocol, 0).ok()?;
-    let settings = plan.settings(0, config.patience_us());
+    // The measurement must not include the longer pauses that many clients make.
+    let mut with_one_client = plan.clone();
+    with_one_client.options.concurrency = 1;
+    let settings = with_one_client.settings(0, config.patience_us());
     let setup = Setup::fresh(protocol, config, SyncMode::Explicit);
     let options = plan.workload_options();
     let operations = match &plan.conditions.calls {

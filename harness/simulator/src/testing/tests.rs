@@ -207,6 +207,7 @@ fn a_cluster_that_cannot_be_is_refused() {
         with(0),
         with(100),
         with(3).clients(0),
+        with(3).operations(100_001),
         with(3).faults("full-disk"),
         with(3).workload("transfers"),
     ] {

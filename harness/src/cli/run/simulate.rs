@@ -105,6 +105,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             "note: --time-limit only applies to `--runtime live`; the length of a simulated run is set by --ops",
         );
     }
+    if is_live && resolved.is_typed("ops") {
+        note(
+            "note: --ops does not apply to `--runtime live`; the length of a live run is set by --time-limit",
+        );
+    }
 
     let mut seeds = args.seeds.clone();
     seeds.seed = args.plan.guided_seed.or(seeds.seed);

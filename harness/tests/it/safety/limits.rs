@@ -24,7 +24,7 @@ fn absurd_flags_are_refused() {
         ),
         (
             "simulate",
-            "keys clients jobs rate max-txn-length run-timeout",
+            "ops keys clients jobs rate max-txn-length run-timeout",
         ),
         ("campaign run night", "jobs shards"),
         ("generate", "keys clients"),

@@ -29,7 +29,7 @@ pub struct Options {
 }
 
 impl Default for Options {
-    /// Returns options for a run of a second and a half of simulated time.
+    /// Returns options for a run of a second and a half of simulated time. If faults hold it up, it ends early.
     fn default() -> Self {
         Self {
             operations: 150,
@@ -41,6 +41,23 @@ impl Default for Options {
             nodes: 5,
             transactions: TransactionShape::USUAL,
         }
+    }
+}
+
+impl Options {
+    /// The most operations of a simulated run, which keeps its history and its steps in memory.
+    pub const SIMULATED_MAX: usize = 100_000;
+
+    /// Returns how long the operations take at their rate, if no client has to wait.
+    pub fn duration_us(&self) -> u64 {
+        (self.operations as u64).saturating_mul(1_000_000) / u64::from(self.rate_per_s.max(1))
+    }
+
+    /// Returns whether there are more operations or clients than by default. The default limit of processes would end
+    /// such a run early, or before its first operation.
+    pub fn is_large(&self) -> bool {
+        let usual = Self::default();
+        self.operations > usual.operations || self.concurrency > usual.concurrency
     }
 }
 

@@ -190,7 +190,8 @@ fn last_reads(options: &Options) -> Box<dyn Generator> {
 fn keys_in_use(options: &Options) -> i64 {
     let shape = options.transactions;
     // Half of the steps are writes.
-    let steps = options.operations.min(10_000) as i64 * i64::from(shape.max_txn_length);
+    let operations = options.operations.min(Options::SIMULATED_MAX);
+    let steps = operations as i64 * i64::from(shape.max_txn_length);
     i64::from(options.keys.max(1)) + steps / 2 / i64::from(shape.max_writes_per_key)
 }
 

@@ -101,7 +101,7 @@ impl Simulation {
         let Ok(ask) = self.invoke_due();
         match ask {
             Ask::Later(Some(until_us)) => {
-                let at_ns = self.pace.slowed(until_us) * 1_000;
+                let at_ns = self.pace.slowed(until_us).saturating_mul(1_000);
                 if self.clients.next_ask_ns.replace(at_ns) != Some(at_ns) {
                     let at_ns = at_ns.max(self.queue.now_ns() + 1);
                     self.queue.push_at(at_ns, SimEvent::NextOperation);
