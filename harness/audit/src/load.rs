@@ -7,6 +7,7 @@ use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::workload::{self, Entry, TransactionShape};
+use tribunal_engine::util::parse::LONGEST;
 use tribunal_report::exit::Failure;
 use tribunal_session::options::values::{CLIENTS_MAX, key_count};
 
@@ -15,6 +16,12 @@ use crate::clock::Clock;
 
 const CLIENTS_PER_NODE_MAX: usize = 100;
 const USUAL_KEYS: u32 = 3;
+
+/// How many times as long as at their rate operations may take, because faults hold clients up.
+const SLACK: f64 = 2.0;
+
+/// The same for a long stepped run, whose waits cost nothing. At the default rate, every operation may time out.
+const STEPPED_SLACK: f64 = 50.0;
 
 /// The operations of clients, and what is promised to them. Worlds store these fields by their names.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
@@ -26,6 +33,8 @@ pub struct Load {
     pub clients: Option<Clients>,
 
     /// Maximum number of operations per run, not counting final reads [default: no limit; 150 in stepped runs]
+    ///
+    /// Without --time-limit, runs are made long enough for them.
     #[arg(long, value_name = "N", env = "TRIBUNAL_OPS")]
     pub ops: Option<usize>,
 
@@ -70,6 +79,20 @@ impl Default for Load {
 }
 
 impl Load {
+    /// Returns how long `--ops` operations may take at this rate. A default time limit must not be shorter.
+    pub fn time_needed(&self, is_stepped: bool, rate_per_s: f64) -> Duration {
+        let operations = self.ops.unwrap_or(0);
+        let is_long = operations > workload::Options::default().operations;
+        let slack = if is_stepped && is_long {
+            STEPPED_SLACK
+        } else {
+            SLACK
+        };
+
+        let seconds = (slack * operations as f64 / rate_per_s).ceil();
+        Duration::from_secs(seconds as u64).min(LONGEST)
+    }
+
     /// Returns the options of the workload for this many nodes, at this rate and for this long.
     pub fn options(
         &self,

@@ -37,6 +37,16 @@ const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
 /// of it.
 const REAL_TIME: Duration = Duration::from_secs(50);
 
+/// In simulated time, how long clients continue in a run, unless the user says otherwise.
+const USUAL_TIME: Duration = Duration::from_secs(10);
+
+/// The default numbers of operations per second.
+const STEPPED_RATE: f64 = 50.0;
+const TIMED_RATE: f64 = 20.0;
+
+/// The default of `--max-events` is for this many operations, which no run of the default size exceeds.
+const USUAL_OPERATIONS_MAX: f64 = 500.0;
+
 /// The plans of runs that each have their own world.
 type Worlds = Vec<InVirtualTime<Plan>>;
 
@@ -58,6 +68,16 @@ impl Options {
         let why =
             "--set changes the parameters of a subject file, and a Maelstrom program has none";
         Err(Failure::usage(why))
+    }
+
+    /// Lets the default of `--max-events` grow with the size of a run.
+    pub fn grow_max_events(&mut self) {
+        let seconds = self.time_limit.unwrap_or(USUAL_TIME).as_secs_f64();
+        let in_time = self.rate(&Clock::Stepped) * seconds;
+        let operations = self.load.ops.map_or(in_time, |it| it as f64);
+
+        let growth = (operations / USUAL_OPERATIONS_MAX).ceil().max(1.0);
+        self.max_events = self.max_events.saturating_mul(growth as u64);
     }
 
     /// Runs the audit, and reports it.
@@ -83,6 +103,7 @@ impl Options {
         regressions.node_names = self.members().names();
         let mut session = Session::begin_in(None, &self.verdict, name, regressions, invocation)?;
         session.programs = Some(PROGRAMS);
+        session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
         let directory = session.directory().join(NODES);
         let mut plans = self.plans(&clock, &directory)?;
         let advise = |text: &str| {
@@ -235,7 +256,7 @@ impl Options {
             .iter()
             .filter_map(|name| WorkloadCodec::find(name.trim()).ok());
         let all = Vec::from_iter(codecs.map(WorkloadCodec::workload));
-        let rate_per_s = self.rate.unwrap_or(if has_steps { 50.0 } else { 20.0 });
+        let rate_per_s = self.rate(clock);
         let (rate, time_limit) = (rate_per_s as u32, self.time_limit(clock)?);
         let load = self.load.options(clock, members.count, rate, time_limit);
 
@@ -246,7 +267,7 @@ impl Options {
             if has_steps && self.time_limit.is_none() && self.load.ops.is_none() {
                 options.operations = defaults.operations;
             }
-            if has_steps && codec.name == "lin-kv" {
+            if has_steps && codec.name == "lin-kv" && !is_large(options) {
                 // Operations of unknown outcome make the search for an order exponential, and serve no other purpose.
                 options.processes = defaults.processes;
             }
@@ -299,12 +320,25 @@ impl Options {
         if let Some(time_limit) = self.time_limit {
             return Ok(time_limit);
         }
+        let needed = self
+            .load
+            .time_needed(*clock == Clock::Stepped, self.rate(clock));
         if !clock.is_real() {
-            return Ok(Duration::from_secs(10));
+            return Ok(USUAL_TIME.max(needed));
         }
+
         let seeds = self.seeds.range(self.default_seeds(clock))?;
         let runs = u32::try_from(seeds.end - seeds.start).unwrap_or(u32::MAX);
-        Ok((REAL_TIME / runs.max(1)).clamp(REAL_TIME / 8, REAL_TIME / 2))
+        let share = (REAL_TIME / runs.max(1)).clamp(REAL_TIME / 8, REAL_TIME / 2);
+        Ok(share.max(needed))
+    }
+
+    /// Returns the number of operations per second.
+    fn rate(&self, clock: &Clock) -> f64 {
+        self.rate.unwrap_or(match clock {
+            Clock::Stepped => STEPPED_RATE,
+            _ => TIMED_RATE,
+        })
     }
 
     /// Returns the number of seeds to run if the user names none.
@@ -345,6 +379,13 @@ impl Options {
             self.latency_dist,
         )
     }
+}
+
+/// Returns whether a run is [large](workload::Options::is_large), as far as its time limit allows.
+fn is_large(mut options: workload::Options) -> bool {
+    let in_time = u64::from(options.rate_per_s).saturating_mul(options.time_limit_us) / 1_000_000;
+    options.operations = options.operations.min(in_time as usize);
+    options.is_large()
 }
 
 fn microseconds(duration: Duration) -> u64 {

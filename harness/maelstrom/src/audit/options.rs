@@ -112,6 +112,8 @@ pub struct Options {
     pub(super) run_timeout: Duration,
 
     /// Stop a run after this many steps. Its verdict is unknown
+    ///
+    /// The default applies to each 500 operations that --ops or --time-limit allow.
     #[arg(long, value_name = "N", default_value = "300000")]
     #[arg(env = "TRIBUNAL_MAX_EVENTS")]
     pub(super) max_events: u64,

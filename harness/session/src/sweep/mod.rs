@@ -17,7 +17,7 @@ use tribunal_engine::search::sweep::{self, Finish, Options};
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::{of_trace, program, quoted};
 use tribunal_engine::util::deadline::Deadline;
-use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
 use tribunal_report::event::{Event, EventLog, SCHEMA};
 use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
@@ -50,6 +50,8 @@ pub struct Session<'a> {
     events: RefCell<EventLog>,
     /// When the work began. An audit makes or starts its first run before the sweep, and that time counts too.
     pub began: Instant,
+    /// How many operations each run should make, if the user has set that and no time limit.
+    pub operations: Option<usize>,
     /// The file for what a search has learned.
     corpus: Option<PathBuf>,
     regressions: Regressions,
@@ -126,6 +128,7 @@ impl<'a> Session<'a> {
             folder,
             events: RefCell::new(events),
             began: now(),
+            operations: None,
             corpus: None,
             regressions,
             facts: Vec::new(),
@@ -202,6 +205,7 @@ impl<'a> Session<'a> {
             .facts
             .extend(self.divergence(subjects, options.twice_every, conclusion));
         report.facts.extend(early_stop(seeds, options, conclusion));
+        report.facts.extend(shortfall(self.operations, conclusion));
         report.facts.extend(self.facts.iter().cloned());
         // The first run of an audit in real time may have been tried in a world.
         if subjects[0].repeat().is_possible() {
@@ -435,6 +439,19 @@ fn early_stop(seeds: &SeedOptions, options: &Options, conclusion: &Conclusion) -
         text += "; add --budget to look for more";
     }
     Some(Fact::new("stopped", text))
+}
+
+/// Says so if runs without a failure have made fewer operations than `wanted`.
+fn shortfall(wanted: Option<usize>, conclusion: &Conclusion) -> Option<Fact> {
+    let (wanted, totals) = (wanted? as u64, &conclusion.totals);
+    let each = totals.operations.total().checked_div(totals.runs)?;
+    (each < wanted && totals.valid == totals.runs).then(|| {
+        let (each, wanted) = (grouped(each), counted(wanted, "operation"));
+        let text = format!(
+            "runs made {each} of {wanted} on average; set a longer --time-limit, or a higher --rate"
+        );
+        Fact::new("short", text)
+    })
 }
 
 /// Says where the processor time of an audit in virtual time has gone.

@@ -122,6 +122,19 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
     run("--real-time --time-limit 1 --fail-on invalid").with(0);
 }
 
+#[test]
+fn a_stepped_run_has_the_size_that_was_asked_for() {
+    // Each client also reads the one key at the end.
+    for (size, least) in [("--ops 700", 701), ("--clients 50", 200)] {
+        let place = Place::new();
+        let flags = format!("--workload lin-kv --nodes 1 --keys 1 --faults none --seed 0 {size}");
+        audit(&place, &flags, &rust("lin-kv")).with(0);
+
+        let operations = place.file("history.jsonl").matches("\"invoke\"").count();
+        assert!(operations >= least, "{size}: {operations}");
+    }
+}
+
 /// The node cannot be faster than this, however idle the machine is.
 #[needs(python3)]
 #[test]

@@ -80,6 +80,18 @@ impl Audit {
 
     /// Returns how long new operations begin. If there are faults, that is long enough for several rounds of them.
     fn time_limit(&self) -> Duration {
+        let needed = self.options.load.time_needed(false, self.options.rate);
+        let default = || self.usual_time_limit().max(needed);
+        self.options.time_limit.unwrap_or_else(default)
+    }
+
+    /// Returns whether the flags leave the length of a run open.
+    fn has_usual_length(&self) -> bool {
+        self.options.time_limit.is_none() && self.time_limit() == self.usual_time_limit()
+    }
+
+    /// Returns the length of a run that suits its faults.
+    fn usual_time_limit(&self) -> Duration {
         let faults = &self.faults;
         let Pace { calm_us, fault_us } = self.settings.pace;
         let rounds = Duration::from_micros(3 * (calm_us.1 + fault_us.1));
@@ -90,13 +102,12 @@ impl Audit {
             .iter()
             .map(|round| round.at_us + round.duration_us)
             .chain(repeated);
-        let default = match (ends.max(), &faults.nemesis) {
+        match (ends.max(), &faults.nemesis) {
             _ if self.options.self_test => SELF_TEST_RUN,
             (Some(end_us), _) => Duration::from_micros(end_us) + AFTER_SCHEDULE,
             (None, Selection::None) => Duration::from_secs(10),
             _ => rounds.clamp(Duration::from_secs(20), Duration::from_secs(30)),
-        };
-        self.options.time_limit.unwrap_or(default)
+        }
     }
 
     /// Returns the time after which a run in real time is stopped.

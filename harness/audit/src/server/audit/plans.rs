@@ -82,7 +82,7 @@ impl Audit {
                 directory: directory.to_owned(),
                 limits: Default::default(),
                 search: SearchOptions {
-                    shortens: self.options.time_limit.is_none(),
+                    shortens: self.has_usual_length(),
                     adds_clients: self.options.load.clients.is_none(),
                     without: self.options.without.clone(),
                 },
@@ -181,6 +181,7 @@ impl Audit {
         };
 
         if self.options.time_limit.is_none()
+            && self.options.load.ops.is_none()
             && self.options.tries_all_workloads(settings)
             && !database::is_main_workload(settings, workload.name)
         {

@@ -58,6 +58,21 @@ fn a_run_lasts_for_several_faults_or_past_its_schedule() {
 }
 
 #[test]
+fn a_run_is_long_enough_for_its_operations_unless_it_has_a_time_limit() {
+    let length = |change: fn(&mut Options)| {
+        let audit = audit("", change).unwrap();
+        (audit.time_limit().as_secs(), audit.has_usual_length())
+    };
+
+    assert_eq!(length(|it| it.load.ops = Some(100)), length(|_| {}));
+    assert_eq!(length(|it| it.load.ops = Some(15_000)), (600, false));
+    assert_eq!(length(|it| it.load.ops = Some(usize::MAX)).0, 365 * 86_400);
+    let both =
+        length(|it| (it.load.ops, it.time_limit) = (Some(15_000), Some(Duration::from_secs(3))));
+    assert_eq!(both, (3, false));
+}
+
+#[test]
 fn one_node_gets_more_clients_in_virtual_time() {
     let audit = audit("", |it| it.nodes = Some(1)).unwrap();
     let clients = |clock| {

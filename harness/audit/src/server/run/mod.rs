@@ -163,6 +163,7 @@ impl Options {
         let mut session =
             Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
         session.began = began;
+        session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
         session.programs = Some(PROGRAMS);
         session.subject_file = self.text_for_page();
 

@@ -7,6 +7,8 @@ use super::COMMON_FLAGS;
 use crate::cli::Resolved;
 use crate::cli::plan::help::{Help, WithHelp};
 
+const OPS: &str = "Maximum number of operations per run, not counting final reads";
+
 const HELP: Help = Help {
     examples: &[
         (
@@ -51,7 +53,7 @@ const USAGE: &str = "tribunal audit <SUBJECT> [OPTIONS]
 /// Test a server: a built-in one, or any that a subject file or a Compose file describes
 #[derive(Clone, Debug, clap::Args)]
 #[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n; at least 6 in virtual time]")))]
-#[command(mut_arg("ops", |arg| arg.help("Maximum number of operations per run, not counting final reads")))]
+#[command(mut_arg("ops", |arg| arg.help(OPS).long_help(format!("{OPS}\n\nWithout --time-limit, runs are made long enough for them."))))]
 #[command(override_usage = USAGE, after_help = HELP.notes, arg_required_else_help = true)]
 #[command(with_help = HELP)]
 pub(crate) struct Args {

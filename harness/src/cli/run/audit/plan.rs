@@ -35,8 +35,12 @@ impl From<program::Options> for AuditPlan {
 impl AuditPlan {
     /// Completes a plan with the choices that depend on where its flags come from.
     pub(crate) fn resolve(&mut self, resolved: &mut Resolved) {
-        if let Self::File(args) = self {
-            args.resolve(resolved);
+        match self {
+            Self::File(args) => args.resolve(resolved),
+            Self::Maelstrom(args) if resolved.is_default("max-events") => {
+                args.options.grow_max_events()
+            }
+            Self::Maelstrom(_) => {}
         }
     }
 
