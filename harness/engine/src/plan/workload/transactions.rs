@@ -189,8 +189,13 @@ fn last_reads(options: &Options) -> Box<dyn Generator> {
 /// Returns an upper limit for the number of keys in use.
 fn keys_in_use(options: &Options) -> i64 {
     let shape = options.transactions;
+    let operations = match options.operations {
+        // Such a run ends by time.
+        usize::MAX => 10_000,
+        operations => operations.min(Options::SIMULATED_MAX),
+    };
+
     // Half of the steps are writes.
-    let operations = options.operations.min(Options::SIMULATED_MAX);
     let steps = operations as i64 * i64::from(shape.max_txn_length);
     i64::from(options.keys.max(1)) + steps / 2 / i64::from(shape.max_writes_per_key)
 }
