@@ -190,7 +190,6 @@ impl<'a> Levels<'a> {
                 && !self.asked.contains(&isolation)
                 && self.is_undecided(isolation)
                 && open.any(is_related)
-                && !are_weak(self.asked)
             {
                 self.judge(isolation, &Budget::unlimited(self.stop));
             }
@@ -216,11 +215,8 @@ impl<'a> Levels<'a> {
                     &Budget::unlimited(self.stop),
                 );
             }
-            let budget = match asked.level == level {
-                true => Budget::unlimited(self.stop),
-                false => optional_budget(&self.store, self.stop),
-            };
-            self.try_level(Isolation { level, precedence }, &budget);
+            let isolation = Isolation { level, precedence };
+            self.try_level(isolation, &self.budget(isolation));
         }
     }
 
