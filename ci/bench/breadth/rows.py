@@ -241,7 +241,8 @@ def audits() -> Iterator[Row]:
     command += " --accept-untested faults,operations,nodes"
     virtual = Row("command audit, virtual time", command, 10, setup=init)
     yield virtual
-    setup = f"{init} && sed -i 's|{script}|{package}|' subject.toml"
+    # The script is reusable too.
+    setup = f"{init} && sed -i 's|{script}|{package}|' subject.toml && echo 'Client.reusable = True' >> client.py"
     yield replace(virtual, name="python client", plain=virtual.name, setup=setup)
 
     command = f"{audit} --real-time --seed $SEED --nodes 1 --faults none --rate 1000 --time-limit 60 --ops $N"
