@@ -39,6 +39,8 @@ pub struct CheckerEntry {
     pub fields: &'static [&'static str],
     /// True if it looks for a legal order of all operations. Plain checkers ask something else.
     pub is_linearizability: bool,
+    /// False if the initial value of a request makes no difference to it.
+    pub(crate) has_initial: bool,
     pub(crate) check: Check,
     /// Finds only the answer, if that is faster than a verdict.
     pub(crate) answer: Option<FindAnswer>,
@@ -68,6 +70,7 @@ impl CheckerEntry {
             operations,
             fields: &[],
             is_linearizability: false,
+            has_initial: true,
             check,
             answer: None,
             follow: None,
@@ -79,6 +82,13 @@ impl CheckerEntry {
     /// Adds aliases.
     pub(crate) const fn also_named(self, aliases: &'static [&'static str]) -> Self {
         Self { aliases, ..self }
+    }
+
+    pub(crate) const fn without_initial(self) -> Self {
+        Self {
+            has_initial: false,
+            ..self
+        }
     }
 
     /// Adds fields that the checker reads.

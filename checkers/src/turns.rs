@@ -144,7 +144,7 @@ impl Asking<'_> {
             Counterexample::Core(core) => core.prefix,
             _ => self.history.len(),
         };
-        if self.request.initial.is_some() || end > EARLY_EVENTS {
+        if !self.entry.has_initial || self.request.initial.is_some() || end > EARLY_EVENTS {
             return None;
         }
 

@@ -100,6 +100,7 @@ impl CheckerEntry {
             operations: M::OPERATIONS,
             fields: &[],
             is_linearizability: true,
+            has_initial: true,
             check: linearizability::check::<M>,
             answer: Some(|history, request, stop| {
                 linearizability::answer(&model_of::<M>(request)?, history, request, stop)

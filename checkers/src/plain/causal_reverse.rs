@@ -16,7 +16,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::all;
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 const NAME: &str = "causal-reverse";
 const ABOUT: &str = "Values that are written once and read together. A read that sees a write must see every write \
                      that was acknowledged before that one began. (After Jepsen's causal-reverse.)";

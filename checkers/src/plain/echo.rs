@@ -12,7 +12,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::all;
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 const NAME: &str = "echo";
 const ABOUT: &str =
     "An echo service. Every reply must equal its request. (After Maelstrom's echo.)";

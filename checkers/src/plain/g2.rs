@@ -15,8 +15,9 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::all;
 
-pub(crate) const ENTRY: CheckerEntry =
-    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).also_named(&["adya-g2"]);
+pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check)
+    .without_initial()
+    .also_named(&["adya-g2"]);
 const NAME: &str = "g2";
 const ABOUT: &str = "Pairs of transactions that each insert a row for the same key if they find none. At most one of \
                      the two may succeed. (After Jepsen's g2.)";

@@ -20,7 +20,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::all;
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 const NAME: &str = "long-fork";
 const ABOUT: &str = "Transactions that write one key, each key only once, and transactions that read a group of keys. \
                      No two reads of a group may see two writes in opposite orders. (After Jepsen's long-fork.)";

@@ -16,7 +16,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
 use crate::wording::all;
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 pub(crate) const NAME: &str = "membership";
 const ABOUT: &str = "Each node's final membership table, after all faults and changes have ended. All tables must \
                      agree. Every member must be alive, every node that joined must be present (in the same or a \

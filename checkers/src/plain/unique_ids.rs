@@ -12,7 +12,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording;
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 const NAME: &str = "unique-ids";
 const ABOUT: &str = "An ID generator. No two results may be equal.";
 const OPERATIONS: &[Shape] = &[Shape::new(&["generate"], "", "id")];

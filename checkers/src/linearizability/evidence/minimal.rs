@@ -52,6 +52,8 @@ pub(crate) struct Minimizer<'a> {
     bounds_left: u64,
     /// True if the calls violate a bound. Then bounds are asked first, and one search that gives up is the last.
     by_bounds: bool,
+    /// False once the object has turned out to have too many states for a search from all of them.
+    has_windows: bool,
     /// False once a search has reached its limit.
     minimal: bool,
     /// How many configurations were looked at.
@@ -89,6 +91,7 @@ impl<'a> Minimizer<'a> {
             bounds_left: SEARCHES_MAX * work_max,
             stop,
             by_bounds: false,
+            has_windows: true,
             minimal: true,
             states: 0,
         }
@@ -250,7 +253,7 @@ impl<'a> Minimizer<'a> {
         let index = returns
             .len()
             .checked_sub(window)
-            .filter(|index| *index > 0)?;
+            .filter(|index| *index > 0 && self.has_windows)?;
         // Calls return in about the order of their invocations, so hardly any but the last ones matter.
         let last = &mut returns[index.saturating_sub(window)..];
         last.sort_unstable();
@@ -260,7 +263,11 @@ impl<'a> Minimizer<'a> {
         // A call that began before the window may have taken effect before it.
         let within = within.map(|call| call.required_if(call.invoked() > from));
         let within = calls.with(within.collect());
-        matches!(self.search(search_from_any, within)?, Outcome::Stuck(_)).then_some(from)
+
+        let states = self.states;
+        let outcome = self.search(search_from_any, within);
+        self.has_windows = outcome.is_some() || self.states > states;
+        matches!(outcome?, Outcome::Stuck(_)).then_some(from)
     }
 
     /// Returns the calls that are needed for the failure: none can be freed while all others are. As in delta

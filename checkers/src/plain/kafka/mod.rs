@@ -22,8 +22,9 @@ use crate::wording;
 use anomalies::{ALL, LogAnomaly};
 use reading::{KafkaOp, REBALANCE_LOG, SEEK_TO_BEGINNING, read};
 
-pub(crate) const ENTRY: CheckerEntry =
-    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).reading(FIELDS);
+pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check)
+    .without_initial()
+    .reading(FIELDS);
 const FIELDS: &[&str] = &[MARKS[0], MARKS[1], REBALANCE_LOG, SEEK_TO_BEGINNING];
 pub(crate) const NAME: &str = "kafka";
 const ABOUT: &str = "Logs of messages, as in Kafka. Each message has its own offset. A consumer must receive every \

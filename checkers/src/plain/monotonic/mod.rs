@@ -20,7 +20,8 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use seen::{NAME, Observation, Seen};
 
-pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
+pub(crate) const ENTRY: CheckerEntry =
+    CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).without_initial();
 const ABOUT: &str = "Numbers that only increase: rows whose values increase with their timestamps, counters that are \
                      read in groups, or a register that is read with its timestamp. No client may see a number \
                      decrease. (After the monotonic workloads of Jepsen's CockroachDB, TiDB and FaunaDB tests.)";

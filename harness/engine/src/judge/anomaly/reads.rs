@@ -128,9 +128,10 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         return Some(stale_or_lost(write));
     }
 
+    let held = first_held(history, &read, &found);
     let overwriting = before
         .iter()
-        .filter(|other| overwrites(history, other, &found))
+        .filter(|other| overwrites(history, other, &found, held))
         .max_by_key(|other| other.returned);
     if let Some(write) = overwriting {
         return Some(stale_or_lost(write));
@@ -158,21 +159,30 @@ fn value_after(history: &History, operation: &Operation) -> Option<Value> {
     }
 }
 
-/// Returns whether a write or a compare-and-set replaced `value`: the register held it before the operation began.
+/// Returns the first return of an operation after which the object of a read held a value.
+fn first_held(history: &History, read: &Operation, value: &Value) -> Option<usize> {
+    let holding = history.operations().filter(|other| {
+        other.key == read.key
+            && other.outcome == Outcome::Ok
+            && value_after(history, other).as_ref() == Some(value)
+    });
+    holding.filter_map(|other| other.returned).min()
+}
+
+/// Returns whether a write or a compare-and-set replaced `value`, which the register `held` before the operation began.
 ///
 /// If the two writes overlap, a read may be right about their order.
-fn overwrites(history: &History, operation: &Operation, value: &Value) -> bool {
-    let held_value = |other: Operation| {
-        other.key == operation.key
-            && other.outcome == Outcome::Ok
-            && other.returned.is_some_and(|end| end < operation.invoked)
-            && value_after(history, &other).as_ref() == Some(value)
-    };
+fn overwrites(
+    history: &History,
+    operation: &Operation,
+    value: &Value,
+    held: Option<usize>,
+) -> bool {
     let stores_another = !is_read(history, operation)
         && value_after(history, operation).is_some_and(|stored| stored != *value);
     let swaps_it = swap(history, operation).is_some_and(|(from, _)| from == *value);
 
-    stores_another && (swaps_it || history.operations().any(held_value))
+    stores_another && (swaps_it || held.is_some_and(|end| end < operation.invoked))
 }
 
 /// Returns whether a write that `read` has missed is also missing from the final state, although nothing replaced it.
