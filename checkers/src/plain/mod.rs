@@ -20,6 +20,7 @@ pub(crate) mod long_fork;
 pub(crate) mod membership;
 pub(crate) mod monotonic;
 pub(crate) mod pn_counter;
+mod possible_sums;
 pub(crate) mod set;
 pub(crate) mod set_full;
 pub(crate) mod total_order;

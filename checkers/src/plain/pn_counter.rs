@@ -5,14 +5,13 @@
 //! history without them, the last read is final, if it began after all additions had ended. Any other read must only be
 //! between the sum of all negative additions that had begun and the sum of all positive ones.
 
-use std::collections::BTreeSet;
-
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, first};
 use crate::plain::by_key::{by_key, out_of_bounds};
 use crate::plain::final_reads::{FinalReads, MARKS, READS};
+use crate::plain::possible_sums::{PossibleSums, TOO_MANY_SUMS};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::{all, count, range, read_of};
@@ -30,9 +29,6 @@ const OPERATIONS: &[Shape] = &[
     Shape::new(READS, "", "integer"),
 ];
 
-/// How many possible sums are listed. If there are more, only their limits are checked.
-const SUMS_MAX: usize = 1 << 20;
-
 /// The additions and reads of one key.
 #[derive(Debug, Default)]
 struct CounterHistory {
@@ -43,14 +39,6 @@ struct CounterHistory {
     final_reads: FinalReads,
     /// The position at which the last addition began or was acknowledged.
     last_change: Option<usize>,
-}
-
-/// The possible values of a counter.
-struct PossibleSums {
-    /// All of them, or `None` if there are too many.
-    each: Option<BTreeSet<i128>>,
-    lower: i128,
-    upper: i128,
 }
 
 /// Judges the counter of every key.
@@ -130,8 +118,8 @@ impl CounterHistory {
             return undecided("no final read of the counter succeeded");
         }
 
-        if sums.each.is_none() {
-            return undecided("the indeterminate additions have too many possible sums");
+        if !sums.are_listed() {
+            return undecided(TOO_MANY_SUMS);
         }
 
         let acknowledged = self.with_outcome(Outcome::Ok).count();
@@ -173,21 +161,8 @@ impl CounterHistory {
 
     /// Returns the possible values of the counter after all additions have ended.
     fn in_the_end(&self, initial: i128) -> PossibleSums {
-        let sure = initial + self.sum();
         let pending: Vec<_> = self.with_outcome(Outcome::Info).collect();
-        let mut each = BTreeSet::from([sure]);
-        for amount in &pending {
-            let more: Vec<_> = each.iter().map(|sum| sum + amount).collect();
-            each.extend(more);
-            if each.len() > SUMS_MAX {
-                break;
-            }
-        }
-        PossibleSums {
-            each: (each.len() <= SUMS_MAX).then_some(each),
-            lower: sure + pending.iter().filter(|amount| **amount < 0).sum::<i128>(),
-            upper: sure + pending.iter().filter(|amount| **amount > 0).sum::<i128>(),
-        }
+        PossibleSums::new(initial + self.sum(), &pending)
     }
 
     /// For each position at which an addition began, returns the lowest and the highest value that a read can return
@@ -203,35 +178,6 @@ impl CounterHistory {
                 (addition.invoked, bounds)
             })
             .collect()
-    }
-}
-
-impl PossibleSums {
-    /// Explains why a value is impossible. Returns `None` if it is possible.
-    fn exclude(&self, value: i128) -> Option<String> {
-        let (lower, upper) = (self.lower, self.upper);
-        // If the outcomes of 3 and 5 are unknown, 0, 3, 5 and 8 are possible, but 4 is not. With many such additions
-        // there are too many sums to list, and only the limits are known.
-        let is_one = match &self.each {
-            Some(each) => each.contains(&value),
-            None => (lower..=upper).contains(&value),
-        };
-        if is_one {
-            return None;
-        }
-
-        Some(if lower == upper {
-            format!("The acknowledged additions sum to {lower}, and no addition is indeterminate.")
-        } else if value < lower || value > upper {
-            format!(
-                "The acknowledged additions, with any subset of the indeterminate ones, sum to between {lower} and \
-                 {upper}."
-            )
-        } else {
-            format!(
-                "No subset of the indeterminate additions, together with the acknowledged ones, sums to {value}."
-            )
-        })
     }
 }
 

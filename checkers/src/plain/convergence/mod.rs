@@ -16,6 +16,7 @@ use tribunal_histories::{History, Operation, Outcome, Value, ValueId};
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged};
 use crate::plain::by_key::walk;
+use crate::plain::possible_sums::{PossibleSums, TOO_MANY_SUMS};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
 use crate::wording::{self, count, range};
@@ -182,9 +183,10 @@ fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &BTreeMap<usize, Pas
         (false, false) => format!("register {key}"),
     };
     let finals: Vec<&Op> = ops.iter().copied().filter(|op| op.last).collect();
+    let sums = is_counter.then(|| possible_sums(ops));
     let found = disagreement(&named, &finals).or_else(|| {
-        if is_counter {
-            wrong_sum(&named, ops, &finals)
+        if let Some(sums) = &sums {
+            wrong_sum(&named, sums, &finals)
         } else {
             // Only registers can be stale. A counter that lacks an addition may still get it.
             wrong_final(&named, ops, &finals, pasts).or_else(|| known_stale(&named, ops))
@@ -198,6 +200,10 @@ fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &BTreeMap<usize, Pas
         let why = format!("{named} has no final read, so convergence cannot be checked");
         return Verdict::unknown(NAME, why, vec![named]);
     }
+    if sums.is_some_and(|it| !it.are_listed()) {
+        return Verdict::unknown(NAME, TOO_MANY_SUMS, vec![named]);
+    }
+
     let count = finals.len();
     let sentence = format!(
         "{named} converged ({}){}",
@@ -351,31 +357,38 @@ fn wrong_value(
     })
 }
 
-/// Finds a final read of a counter that is not the sum of the additions.
-fn wrong_sum(named: &str, ops: &[&Op], finals: &[&Op]) -> Option<Contradiction> {
-    let (mut least, mut most) = (0_i128, 0_i128);
+fn possible_sums(ops: &[&Op]) -> PossibleSums {
+    let (mut sure, mut pending) = (0, Vec::new());
     for op in ops {
-        if let ConvergenceOp::Add(amount) = op.what {
-            let amount = i128::from(amount);
-            // `add 3` and `add -2`, both with an unknown outcome, can make anything from -2 to 3.
-            least += if op.happened() { amount } else { amount.min(0) };
-            most += if op.happened() { amount } else { amount.max(0) };
+        match op.what {
+            ConvergenceOp::Add(amount) if op.happened() => sure += i128::from(amount),
+            ConvergenceOp::Add(amount) => pending.push(i128::from(amount)),
+            _ => {}
         }
     }
+    PossibleSums::new(sure, &pending)
+}
 
+/// Finds a final read of a counter that is not the sum of the additions.
+fn wrong_sum(named: &str, sums: &PossibleSums, finals: &[&Op]) -> Option<Contradiction> {
     finals.iter().find_map(|read| {
         let ConvergenceOp::Count(sum) = read.what else {
             return None;
         };
-        if (least..=most).contains(&i128::from(sum)) {
-            return None;
-        }
-        let process = read.operation.process;
-        Some(Contradiction {
-            headline: format!("client {process} read {sum} from {named}, not {}", range(least, most)),
-            because: format!(
-                "A counter neither loses nor repeats additions, so the final value of {named} must be {}.", range(least, most)
+        let because = sums.exclude(sum.into())?;
+
+        let headline = format!("client {} read {sum} from {named}", read.operation.process);
+        let limits = range(sums.lower, sums.upper);
+        let (headline, because) = match (sums.lower..=sums.upper).contains(&sum.into()) {
+            true => (format!("{headline}, which is not a possible sum of the additions"), because),
+            false => (
+                format!("{headline}, not {limits}"),
+                format!("A counter neither loses nor repeats additions, so the final value of {named} must be {limits}."),
             ),
+        };
+        Some(Contradiction {
+            headline,
+            because,
             operations: vec![read.operation.invoked],
         })
     })
