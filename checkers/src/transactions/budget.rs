@@ -25,6 +25,11 @@ impl<'a> Budget<'a> {
         Self::new(usize::MAX, stop)
     }
 
+    /// Returns another budget for the same check.
+    pub(super) fn with_steps(&self, steps: usize) -> Self {
+        Self::new(steps, self.stop)
+    }
+
     /// Takes some steps.
     ///
     /// # Errors

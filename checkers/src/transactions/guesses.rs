@@ -10,10 +10,12 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+use std::mem::replace;
 
 use batsat::{BasicSolver, Lit, SolverInterface, Var, lbool};
 use rustc_hash::FxHashMap;
 
+use super::budget::Budget;
 use super::graph::{Edge, TxnId, Why};
 
 /// A guess: a key, and two of its writers, of which the first is assumed to come first.
@@ -31,6 +33,8 @@ pub(super) enum Solved {
     Changed,
     /// Every order leads to a cycle.
     Impossible,
+    /// The budget has ended, for this reason.
+    Undecided(String),
 }
 
 /// All guesses for a history.
@@ -98,8 +102,14 @@ impl<'a> Guesses<'a> {
     }
 
     /// Sorts the loose writers of all keys such that nothing is forbidden.
-    pub(super) fn solve(&mut self, orders: &mut [Vec<TxnId>]) -> Solved {
+    pub(super) fn solve(&mut self, orders: &mut [Vec<TxnId>], budget: &Budget<'_>) -> Solved {
+        let mut propagations = self.solver.num_propagations();
         loop {
+            let before = replace(&mut propagations, self.solver.num_propagations());
+            if let Err(why) = budget.spend(self.len() + (propagations - before) as usize) {
+                return Solved::Undecided(why);
+            }
+
             if self.solver.solve_limited(&[]) != lbool::TRUE {
                 return Solved::Impossible;
             }

@@ -19,7 +19,7 @@ use super::ranks::ranks;
 use super::saturation;
 use super::serial::{self, STOP_EVERY};
 use super::store::CommittedStore;
-use super::strong::{self, Cases, LevelOutcome};
+use super::strong::{self, LevelOutcome};
 use super::suspects::suspects;
 use super::verification;
 use super::weak::{Guarantee, Method, Weak};
@@ -196,8 +196,16 @@ impl<'a> Levels<'a> {
         }
     }
 
-    /// Judges what needs no search: the requested weak levels, and causal consistency for the others.
+    /// Judges what needs no search: lost updates, the requested weak levels, and causal consistency for the others.
     fn judge_polynomial(&mut self) {
+        if !self.is_brief()
+            && let Some(lost) = lost_update(&self.store)
+        {
+            let (level, precedence) = (Level::ParallelSnapshotIsolation, Precedence::None);
+            self.reasons.push((Isolation { level, precedence }, lost));
+            self.settle(precedence as usize, level, &LevelState::Broken);
+        }
+
         let strongest = self.orders[self.orders.len() - 1].0;
         for asked in self.asked {
             let precedence = asked.precedence.min(strongest);
@@ -267,7 +275,7 @@ impl<'a> Levels<'a> {
         if let Some(excerpt) = &self.excerpt {
             match self.judge_excerpt(excerpt, isolation, budget) {
                 LevelOutcome::Broken(cases) => {
-                    let explained = self.explained(&excerpt.store, level, &cases);
+                    let explained = explain(self.history, &excerpt.store, level, &cases);
                     self.reasons.push((isolation, explained));
                     return self.settle(index, level, &LevelState::Broken);
                 }
@@ -304,7 +312,7 @@ impl<'a> Levels<'a> {
                 Err(why) => self.states[index][level as usize] = LevelState::Undecided(why),
             },
             LevelOutcome::Broken(cases) => {
-                let explained = self.explained(&self.store, level, &cases);
+                let explained = explain(self.history, &self.store, level, &cases);
                 self.reasons.push((isolation, explained));
                 self.settle(index, level, &LevelState::Broken);
             }
@@ -341,15 +349,6 @@ impl<'a> Levels<'a> {
             true => strong::judge(store, isolation.level, &order, ranks, budget),
             false => self.weak(store, &order, budget).judge(isolation.level),
         }
-    }
-
-    fn explained(&self, store: &CommittedStore, level: Level, cases: &Cases) -> Explained {
-        let lost = match level {
-            // A lost update is easier to explain than its cycle.
-            Level::ParallelSnapshotIsolation | Level::SnapshotIsolation => lost_update(store),
-            _ => None,
-        };
-        lost.unwrap_or_else(|| explain(self.history, store, level, cases))
     }
 
     /// Returns a serial order that was found by executing all transactions, if that is enough for this level.

@@ -24,6 +24,9 @@ const CYCLES: usize = 64;
 /// How many orders are tried.
 const ROUNDS_MAX: usize = 3_000;
 
+/// The steps for leaving cycles out of a proof.
+const EXPLAINING_STEPS: usize = 2_000_000;
+
 /// Cycles, of which at least one exists in every order of the writes.
 pub(super) type Cases = Vec<Vec<Edge>>;
 
@@ -325,8 +328,17 @@ pub(super) fn judge(
             learned.push(cycle);
         }
 
-        if !is_possible || matches!(guesses.solve(&mut attempt.loose), Solved::Impossible) {
-            return LevelOutcome::Broken(needed(learned, ranks, txns, &attempt.loose));
+        let solved = match is_possible {
+            true => guesses.solve(&mut attempt.loose, budget),
+            false => Solved::Impossible,
+        };
+        match solved {
+            Solved::Changed => {}
+            Solved::Undecided(why) => return LevelOutcome::Undecided(why),
+            Solved::Impossible => {
+                let budget = budget.with_steps(EXPLAINING_STEPS);
+                return LevelOutcome::Broken(needed(learned, ranks, txns, &attempt.loose, &budget));
+            }
         }
     }
     LevelOutcome::Undecided(format!(
@@ -336,14 +348,20 @@ pub(super) fn judge(
 }
 
 /// Leaves out cycles that are not needed for the proof, as far as a few hundred attempts can tell.
-fn needed(mut cycles: Cases, ranks: &[u64], txns: u32, loose: &[Vec<TxnId>]) -> Cases {
+fn needed(
+    mut cycles: Cases,
+    ranks: &[u64],
+    txns: u32,
+    loose: &[Vec<TxnId>],
+    budget: &Budget<'_>,
+) -> Cases {
     const ATTEMPTS_MAX: usize = 400;
     let is_impossible = |cycles: &[&Vec<Edge>]| {
         let mut guesses = Guesses::new(ranks);
         let mut orders = loose.to_vec();
         { cycles.iter() }
             .any(|cycle| !guesses.forbid(cycle.iter().filter_map(|edge| guess_of(edge, txns))))
-            || matches!(guesses.solve(&mut orders), Solved::Impossible)
+            || matches!(guesses.solve(&mut orders, budget), Solved::Impossible)
     };
 
     cycles.sort_by_key(Vec::len);
