@@ -92,3 +92,37 @@ fn cores_of_long_histories() {
     }
     assert!(invalid > 10, "{invalid}");
 }
+
+#[test]
+fn a_sentence_has_the_pairs_of_a_core_that_no_others_imply() {
+    let mut longest = 0;
+    for (seed, model) in (0..60).zip(["versioned-register", "log", "stack"].iter().cycle()) {
+        let synthesis = Synthesis {
+            concurrency: 4,
+            invalid: Some(Invalid::Late),
+            seed,
+            ..Synthesis::new(SyntheticModel::named(model).unwrap(), 40)
+        };
+        let history = synthesis.history();
+        let verdict = check_history(&history, &CheckRequest::new(*model), &|| false).unwrap();
+        let sentence = verdict.sentences[1].clone();
+
+        let core = core_of(verdict).operations;
+        let returned = |call: usize| history.operation(call).unwrap().returned;
+        let precedes = |one: usize, other: usize| returned(one).is_some_and(|end| end < other);
+        let pairs = core
+            .iter()
+            .flat_map(|one| core.iter().map(|other| (*one, *other)));
+        let direct = pairs.filter(|(one, other)| {
+            let is_between = |it: &usize| precedes(*one, *it) && precedes(*it, *other);
+            precedes(*one, *other) && !core.iter().any(is_between)
+        });
+
+        let more = sentence.split_once("likewise for ").map(|it| it.1);
+        let more = more.map_or(0, |it| it.split(' ').next().unwrap().parse().unwrap());
+        let count = sentence.matches(" finished before ").count() + more;
+        assert_eq!(count, direct.count(), "{sentence}");
+        longest = longest.max(count);
+    }
+    assert!(longest > 2, "{longest}");
+}

@@ -22,3 +22,4 @@ mod simulated;
 mod spec;
 mod total_order;
 mod unordered;
+mod untimed;

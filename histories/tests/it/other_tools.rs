@@ -3,8 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::format::load;
-use tribunal_histories::{BuildOptions, EventRecord, Format, Outcome, Value};
+use proptest::prelude::*;
+use proptest::sample::select;
+use tribunal_histories::format::{load, read_history};
+use tribunal_histories::{BuildOptions, EventRecord, Format, Outcome, Process, Value};
 
 fn corpus() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus")
@@ -86,4 +88,34 @@ fn operations_that_timed_out_in_a_log_are_open() {
     let event = history.record(history.pair(open[0].invoked).unwrap());
     assert_eq!(event.error.as_name(), Some("timed-out"));
     assert!(event.value.is_nil());
+}
+
+proptest! {
+    #[test]
+    fn the_steps_of_plume_are_grouped_by_session_and_transaction(
+        steps in prop::collection::vec(
+            (any::<bool>(), select(&["0", "8384", "-5", "x"][..]), select(&[0, 192, -1, 1 << 40][..]), 0..3_u32, -1..5_i64),
+            1..30,
+        )
+    ) {
+        let (mut text, mut expected) = (String::new(), Vec::<(_, Vec<Value>)>::new());
+        for (is_write, key, value, session, number) in steps {
+            let function = if is_write { "w" } else { "r" };
+            text += &format!("{function}({key},{value},{session},{number})\n");
+
+            let key = key.parse().map_or_else(|_| Value::text(key), Value::Int);
+            let step = Value::list([function.into(), key, Value::Int(value)]);
+            match expected.iter_mut().find(|it| it.0 == (session, number) && number >= 0) {
+                Some((_, steps)) => steps.push(step),
+                None => expected.push(((session, number), vec![step])),
+            }
+        }
+
+        let history = read_history(text.as_bytes(), None, BuildOptions::default()).unwrap().history;
+        let found = history.operations().map(|it| (it.process, it.outcome == Outcome::Fail, history.value(it.input)));
+        let expected = expected.into_iter().map(|((session, number), steps)| {
+            (Process::Client(session), number < 0, Value::list(steps))
+        });
+        prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+    }
 }
