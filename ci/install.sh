@@ -45,7 +45,7 @@ install_axe() {
     [ ! -f "$target/axe/node_modules/axe-core/axe.min.js" ] || return 0
     has npm || apt_install npm
     mkdir -p "$target/axe"
-    npm install --prefix "$target/axe" --no-save --no-audit --no-fund --ignore-scripts --loglevel=error axe-core@4.14.1
+    npm install --prefix "$target/axe" --no-save --no-audit --no-fund --ignore-scripts --loglevel=error axe-core@4.14.2
 }
 
 # pip_install FOLDER REQUIREMENT...
@@ -58,7 +58,7 @@ pip_install() {
 install_linters() {
     has shellcheck || apt_install shellcheck
     has "$target"/linters/bin/{ruff,mypy,pytest} ||
-        pip_install "$target/linters" 'ruff==0.17.8' 'mypy==2.5.0' 'pytest>=8,<10'
+        pip_install "$target/linters" 'ruff==0.17.9' 'mypy==2.5.0' 'pytest>=8,<10'
 }
 
 # conda_install FOLDER PACKAGE...: conda-forge has binaries of tools that take minutes to build.
@@ -132,7 +132,7 @@ install_one() {
     linters) install_linters ;;
     locales) [ -e /usr/share/i18n/locales/de_DE ] || apt_install locales ;;
     mariadb) has /usr/sbin/mariadbd || apt_install mariadb-server-core ;;
-    maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.16.0' ;;
+    maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.17.3' ;;
     minio) conda_server minio minio-server=2025.01.20.14.49.07 ;;
     mysql) conda_server mysql mysql-server=9.6 ;;
     nats) has nats-server || apt_install nats-server ;;

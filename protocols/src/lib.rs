@@ -77,6 +77,9 @@ pub use tribunal_core::{
     state_machine, transaction, versioned_store, world,
 };
 use tribunal_core::{listed, staged};
+// Only its features are needed: see the manifest.
+#[cfg(feature = "protocols")]
+use tribunal_properties as _;
 
 #[doc(inline)]
 pub use any::implementation;

@@ -167,13 +167,12 @@ pub(crate) fn banking(recorded: &Recorded<'_>) -> Result<Option<Banking>, Misfit
 }
 
 fn transfer(input: &Value) -> Option<Banking> {
-    let amount = field(input, "amount")?.as_int()?;
+    let amount = field(input, "amount")?.as_int().filter(|it| *it >= 0)?;
     Some(Banking::Transfer {
         from: account(field(input, "from")?),
         to: account(field(input, "to")?),
         amount,
     })
-    .filter(|_| amount >= 0)
 }
 
 /// The operations of both checkers, the linearizable and the plain one.

@@ -156,7 +156,7 @@ impl Model for MultiRegister {
             match access {
                 Access::Write(value) => stored = Some(value),
                 Access::Read(value) if stored.or(found).is_none_or(|held| held == value) => {
-                    found = found.or(Some(value).filter(|_| stored.is_none()));
+                    found = found.or(stored.is_none().then_some(value));
                 }
                 // The transaction contradicts itself.
                 Access::Read(_) => return CompactOp::Other,

@@ -14,7 +14,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use chrono::SecondsFormat;
-use maud::Markup;
+use maud::Html;
 use quick_junit::TestCase;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -69,7 +69,7 @@ pub struct Ending<'a> {
     /// The content of `verdict.json`: an object with `conclusion` and `findings`.
     pub verdict: &'a Value,
     /// Further parts of the page, below the failures.
-    pub extra: Markup,
+    pub extra: Html,
     /// The number of runs.
     pub runs: u64,
     /// The exit code.

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use maud::Markup;
+use maud::Html;
 use quick_junit::TestCase;
 use serde_json::{Value, json};
 use tribunal_checkers::Answer;
@@ -40,7 +40,7 @@ pub struct Publisher<'a> {
     /// The JUnit test cases, if there should not be one for each property.
     pub cases: Option<Vec<TestCase>>,
     /// Further parts of the page.
-    pub extra: Markup,
+    pub extra: Html,
     /// The lines for `--message-format json`, if the command has its own. The default is the content of `verdict.json`.
     pub json: Option<Vec<String>>,
     /// Further fields of the conclusion in `verdict.json`.
@@ -83,7 +83,7 @@ impl<'a> Publisher<'a> {
             findings: Vec::new(),
             runs: 1,
             cases: None,
-            extra: Markup::default(),
+            extra: Html::default(),
             json: None,
             conclusion: Value::Null,
             summary: Summary::default(),

@@ -165,7 +165,7 @@ impl Frontier {
     pub(super) fn invoke(&mut self, call: u64, op: &AnyOp, returns: u64) -> Result<(), Lost> {
         let bits = |one: &Pending| one.slot | one.seen;
         let taken = self.pending.iter().fold(0, |taken, one| taken | bits(one));
-        let slot = lowest(!taken);
+        let slot = (!taken).isolate_lowest_one();
         if slot == 0 {
             return Err(Lost::TooManyInFlight);
         }
@@ -202,7 +202,7 @@ impl Frontier {
         };
 
         // An overwriting call gets two bits: one for "covered or took effect", one for "took effect itself".
-        let seen = leaves.map_or(0, |_| lowest(!taken & !slot));
+        let seen = leaves.map_or(0, |_| (!taken & !slot).isolate_lowest_one());
         let index = self.pending.partition_point(|one| one.returns < returns);
         let pending = Pending {
             call,
@@ -449,9 +449,4 @@ struct ReturningBits {
     /// The bit that says that it can no longer take effect.
     spent: Slots,
     all: Slots,
-}
-
-/// Returns the lowest of some bits; 0 if there are none.
-fn lowest(bits: Slots) -> Slots {
-    bits & bits.wrapping_neg()
 }

@@ -302,7 +302,7 @@ impl Shrinker<'_> {
                 run.map(|run| *best = Failing::of(weaker, Some(run)))
                     .is_some()
             });
-            shrunk.needs = Some(needs).filter(|_| !interrupted());
+            shrunk.needs = (!interrupted()).then_some(needs);
 
             // Without any operation, the script could never show that a fixed program works.
             let script = shrunk.script.insert(best.script.clone());

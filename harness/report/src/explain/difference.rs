@@ -128,7 +128,7 @@ impl Difference {
 
     /// A list without a key, such as the balances of a bank, may have equal elements.
     fn of_duplicate(read: &Read) -> Option<Self> {
-        let items = Some(&read.items).filter(|_| !read.is_text && !read.key.is_nil())?;
+        let items = (!read.is_text && !read.key.is_nil()).then_some(&read.items)?;
         let earlier = |second: usize| {
             Some((
                 items[..second].iter().position(|it| *it == items[second])?,

@@ -1,15 +1,15 @@
 //! The tables of a model checker's claim.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_engine::util::quantity::grouped;
 
 use super::scene::capitalised;
 use crate::claim::{Claim, Property};
 
 /// Returns the bounds beside the coverage, and the properties below them.
-pub(super) fn tables(claim: &Claim) -> Markup {
+pub(super) fn tables(claim: &Claim) -> Html {
     if *claim == Claim::default() {
-        return Markup::default();
+        return Html::default();
     }
     html! {
         div.claim {
@@ -44,7 +44,7 @@ pub(super) fn tables(claim: &Claim) -> Markup {
 }
 
 /// Returns a table of properties. Those that never had anything to check stand out.
-pub(super) fn properties(properties: &[Property]) -> Markup {
+pub(super) fn properties(properties: &[Property]) -> Html {
     html! {
         @if !properties.is_empty() {
             section.claim.properties {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use serde::Serialize;
 use tribunal_engine::run::events::NO_RETURN;
 use tribunal_engine::util::quantity::grouped;
@@ -32,7 +32,7 @@ struct DiagramData<'a> {
 type ShownSteps<'a> = [(usize, &'a StoryStep)];
 
 /// Draws the last steps or, if the steps repeat a cycle, only the cycle.
-pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
+pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Html {
     let all = story.steps.len();
     let last = || (all.saturating_sub(STEPS_MAX)..all).collect();
     let places = cycle.map_or_else(last, <[usize]>::to_vec);
@@ -98,7 +98,7 @@ fn states<'a>(story: &'a Story, shown: &ShownSteps<'a>) -> DiagramData<'a> {
     }
 }
 
-fn svg(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+fn svg(story: &Story, shown: &ShownSteps<'_>) -> Html {
     let (width, height) = size(story, shown);
     html! {
         svg width=(width) height=(height - ROW) viewBox={ "0 " (ROW) " " (width) " " (height - ROW) } aria-hidden="true" {
@@ -108,7 +108,7 @@ fn svg(story: &Story, shown: &ShownSteps<'_>) -> Markup {
 }
 
 /// Returns the names of the lines, which stay in view while the steps scroll.
-fn names(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+fn names(story: &Story, shown: &ShownSteps<'_>) -> Html {
     let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
     html! {
         div.lane-names aria-hidden="true" {
@@ -131,7 +131,7 @@ pub fn picture(story: &Story) -> String {
     let whole = width + letters.unwrap_or_default() * LETTER + LINE;
     let svg = html! {
         svg.way xmlns="http://www.w3.org/2000/svg" width=(whole) height=(height) viewBox={ "0 0 " (whole) " " (height) } {
-            (PreEscaped(STYLE))
+            (Html::from_already_escaped_const(STYLE))
             (drawing(story, &shown))
             @for (row, text) in texts.iter().enumerate() {
                 text.step x=(width + 8) y=((row + 1) * ROW + ROW / 2 + 4) { (text) }
@@ -163,7 +163,7 @@ fn size(story: &Story, shown: &ShownSteps<'_>) -> (usize, usize) {
     (lines * distance(story) + 8, (steps.len() + 1) * ROW)
 }
 
-fn drawing(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+fn drawing(story: &Story, shown: &ShownSteps<'_>) -> Html {
     let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
     let lines = lines(story, &steps);
     let distance = distance(story);

@@ -1,6 +1,6 @@
 //! The colours of faults, and the grid of those that a search has tried.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_engine::run::fault_coverage::{Condition, FaultClass, FaultCoverage};
 use tribunal_histories::SortedSet;
 
@@ -66,16 +66,16 @@ impl<'a> Palette<'a> {
     }
 
     /// Returns a small square in the colour of a fault.
-    pub(super) fn swatch(&self, kind: &str) -> Markup {
+    pub(super) fn swatch(&self, kind: &str) -> Html {
         html! { i.swatch style={ "background:" (self.colour(kind)) } {} }
     }
 }
 
 /// Returns a row for each shape of each fault, and a column for each situation in which the search could inject it.
-pub(super) fn grid(faults: &FaultCoverage, disabled: &[String]) -> Markup {
+pub(super) fn grid(faults: &FaultCoverage, disabled: &[String]) -> Html {
     let possible = &faults.possible;
     if possible.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
 
     let palette = Palette::of(possible.iter().map(|it| &*it.family));

@@ -1,6 +1,6 @@
 //! Renders a [`Report`] as a page, and a failure as a picture. Both begin with what is wrong.
 
-use maud::{Markup, display, html};
+use maud::{Html, display, html};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::conclude::Findings;
 use tribunal_engine::conclude::verdict::Status;
@@ -20,7 +20,7 @@ use crate::hints;
 use crate::report::{Fact, Report};
 
 /// Adds what was tested to some parts of a page: the name and the version of each program, and the subject file's text.
-pub fn with_subject(parts: &Markup, programs: &[(String, String)], text: Option<&str>) -> Markup {
+pub fn with_subject(parts: &Html, programs: &[(String, String)], text: Option<&str>) -> Html {
     html! {
         (parts)
         @if !programs.is_empty() {
@@ -31,7 +31,7 @@ pub fn with_subject(parts: &Markup, programs: &[(String, String)], text: Option<
 }
 
 /// Renders a report. `extra` comes between the failures and the statistics.
-pub fn render(report: &Report<'_>, extra: &Markup) -> String {
+pub fn render(report: &Report<'_>, extra: &Html) -> String {
     let is_table = |fact: &Fact| {
         report.tested.iter().any(|table| table.label == fact.label)
             || fact.label == "properties" && !report.properties.is_empty()
@@ -96,12 +96,12 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
     )
 }
 
-fn labelled(facts: &[&Fact]) -> Markup {
+fn labelled(facts: &[&Fact]) -> Html {
     html! { dl.numbers { @for fact in facts { dt { (fact.label) } dd { (fact.text) } } } }
 }
 
 /// Lists the failures, with a link to each.
-fn contents(failures: &[Explanation<'_>]) -> Markup {
+fn contents(failures: &[Explanation<'_>]) -> Html {
     html! {
         nav.failures aria-label="failures" {
             b { (failures.len()) " failures" }
@@ -126,7 +126,7 @@ pub fn picture(summary: &FailureSummary, context: &str) -> String {
 
 /// Renders a failure as a part of a page: its picture, why it is a failure, how to reproduce it, its steps, and what
 /// clients saw.
-pub fn failure(failure: &Explanation<'_>) -> Markup {
+pub fn failure(failure: &Explanation<'_>) -> Html {
     let (summary, headline) = (&failure.summary, failure.headline());
     let sql = failure.sql();
     let cycles = Cycles::of(failure.history, decisive(failure.verdict));
@@ -203,7 +203,7 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
     )
 }
 
-fn difference(difference: &Difference) -> Markup {
+fn difference(difference: &Difference) -> Html {
     html! {
         div.because {
             p { (difference.heading) }
@@ -214,7 +214,7 @@ fn difference(difference: &Difference) -> Markup {
     }
 }
 
-fn to_copy(link: &Fact) -> Markup {
+fn to_copy(link: &Fact) -> Html {
     html! { p { span.label { (link.label) } " " code { (link.text) } " " button.copy { "copy" } } }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_histories::{History, Outcome, OutcomeCounts};
 
 use super::faults::Palette;
@@ -97,14 +97,14 @@ pub fn spans(history: &History, end_ns: u64) -> Vec<Span> {
 
 /// Returns two charts over the same time, as a part of a page: the rates, and the latencies. Empty if there are no
 /// times.
-pub fn charts(history: &History) -> Markup {
+pub fn charts(history: &History) -> Html {
     titled_charts(history, "Rate and latency")
 }
 
 /// Returns the [`charts`] under another heading.
-pub fn titled_charts(history: &History, heading: &str) -> Markup {
+pub fn titled_charts(history: &History, heading: &str) -> Html {
     let Some(load) = Load::of(history) else {
-        return Markup::default();
+        return Html::default();
     };
     let seconds = load.end_ns as f64 / 1e9;
     let part_s = seconds / load.parts.len() as f64;
@@ -141,7 +141,7 @@ fn chart(
     load: &Load,
     series: &[(&str, Vec<Option<f64>>)],
     is_logarithmic: bool,
-) -> Markup {
+) -> Html {
     let values = series.iter().flat_map(|(_, values)| values);
     let values: Vec<f64> = values.flatten().copied().collect();
     let most = nice(values.iter().copied().fold(0.0, f64::max));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use tribunal_histories::protocol_events::diagram::Cell;
 
 use super::figure::{self, Figure};
@@ -33,7 +33,7 @@ const STYLE: &str = "\
 </style>";
 
 /// Returns the picture as a part of a page, in a size for each kind of screen.
-pub(super) fn part(diagram: &NodeLogs, headline: &str) -> Markup {
+pub(super) fn part(diagram: &NodeLogs, headline: &str) -> Html {
     html! {
         div.glance role="img" aria-label={ "The nodes' logs: " (headline) } {
             @for (class, width) in [("wide", 1100), ("middle", 680), ("narrow", 360)] { (svg(diagram, class, width)) }
@@ -54,7 +54,7 @@ fn height(diagram: &NodeLogs) -> usize {
 }
 
 /// Returns the picture, with the columns that fit into a width.
-fn svg(diagram: &NodeLogs, class: &str, available: usize) -> Markup {
+fn svg(diagram: &NodeLogs, class: &str, available: usize) -> Html {
     let Terms {
         position,
         term,
@@ -98,7 +98,7 @@ fn svg(diagram: &NodeLogs, class: &str, available: usize) -> Markup {
     html! {
         svg class={ "logs " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
             width=(width) height=(height) style={ "max-width: min(100%, " (width * 5 / 4) "px)" } {
-            (PreEscaped(STYLE))
+            (Html::from_already_escaped_const(STYLE))
             rect.ground width=(width) height=(height) {}
             text x=(MARGIN) y="20" { (position) }
             @for column in columns.clone() {

@@ -16,7 +16,7 @@ mod sequence;
 mod tested;
 pub mod timeline;
 
-pub use maud::Markup;
+pub use maud::Html;
 
 use tribunal_engine::judge::culprits::culprits;
 use tribunal_engine::run::events::{Story, StoryStep};

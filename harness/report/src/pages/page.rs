@@ -1,6 +1,6 @@
 //! What all pages have in common. They need no network and no other files.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use serde::Serialize;
 use tribunal_engine::conclude::verdict::Status;
 
@@ -15,8 +15,8 @@ pub(super) fn page(
     title: &str,
     status: Status,
     headline: &str,
-    facts: &Markup,
-    body: &Markup,
+    facts: &Html,
+    body: &Html,
 ) -> String {
     let header = html! {
         h1 { b { (status.word()) } " " (capitalised(headline)) }
@@ -27,12 +27,12 @@ pub(super) fn page(
 }
 
 /// Returns a page that has no answer.
-pub fn plain(title: &str, body: &Markup) -> String {
+pub fn plain(title: &str, body: &Html) -> String {
     let header = html! { h1 { (title) } };
     document(&format!("tribunal: {title}"), None, &header, body)
 }
 
-fn document(title: &str, answer: Option<&str>, header: &Markup, body: &Markup) -> String {
+fn document(title: &str, answer: Option<&str>, header: &Html, body: &Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -40,13 +40,13 @@ fn document(title: &str, answer: Option<&str>, header: &Markup, body: &Markup) -
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body class=[answer] {
                 header { (header) }
                 main { (body) }
                 footer { (crate::build::name()) }
-                @if answer.is_some() { script { (PreEscaped(SCRIPT)) } }
+                @if answer.is_some() { script { (Html::from_already_escaped_const(SCRIPT)) } }
             }
         }
     };
@@ -54,7 +54,7 @@ fn document(title: &str, answer: Option<&str>, header: &Markup, body: &Markup) -
 }
 
 /// Returns the sentences that give the reasons, if there are any.
-pub(super) fn because(sentences: &[String]) -> Markup {
+pub(super) fn because(sentences: &[String]) -> Html {
     html! {
         @if !sentences.is_empty() {
             div.because { @for sentence in sentences { p { (sentence) } } }
@@ -64,9 +64,9 @@ pub(super) fn because(sentences: &[String]) -> Markup {
 
 /// Returns data for the page's script as an element of the page. Only a `<` could end that element early, so it is
 /// escaped.
-pub(super) fn data(data: &impl Serialize) -> Markup {
+pub(super) fn data(data: &impl Serialize) -> Html {
     let json = serde_json::to_string(data).expect("numbers and texts can be written");
-    let json = PreEscaped(json.replace('<', "\\u003c"));
+    let json = Html::from_already_escaped(json.replace('<', "\\u003c"));
     html! { script type="application/json" { (json) } }
 }
 

@@ -1,6 +1,6 @@
 //! Puts the pictures of a failure below its headline, in an SVG file that needs no other files.
 
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::verdict::word;
 use tribunal_engine::judge::anomaly::decisive;
@@ -76,7 +76,7 @@ fn file(headline: &str, context: &str, figures: impl Iterator<Item = Figure>) ->
     let svg = html! {
         svg class="poster" xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (WIDTH) " " (height) }
             width=(WIDTH) height=(height) {
-            (PreEscaped(STYLE))
+            (Html::from_already_escaped_const(STYLE))
             rect.ground width=(WIDTH) height=(height) {}
             rect.badge x=(MARGIN) y="16" width=(badge_width) height="28" rx="5" {}
             text.badge-text x=(MARGIN + badge_width / 2.0) y="36" text-anchor="middle" { (badge) }

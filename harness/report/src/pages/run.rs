@@ -1,6 +1,6 @@
 //! Draws a run in which nothing is wrong: its faults and the clients' operations over time.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use tribunal_engine::run::events::StepKind;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, Outcome, SortedMap, Trace, TraceLine};
@@ -135,7 +135,7 @@ impl RunPicture {
     }
 
     /// Returns the picture for a large screen or for a phone.
-    pub fn part(&self, which: &str) -> Markup {
+    pub fn part(&self, which: &str) -> Html {
         let palette = Palette::of(self.faults.iter().map(|(.., name)| &**name));
         let all = counted(self.operations.len() as u64, "operation");
         let label = format!(
@@ -157,7 +157,7 @@ impl RunPicture {
         }
     }
 
-    fn svg(&self, class: &str, width: f64, palette: &Palette<'_>) -> Markup {
+    fn svg(&self, class: &str, width: f64, palette: &Palette<'_>) -> Html {
         let (lanes, names) = (self.lanes(), Vec::from_iter(palette.kinds()));
         let x = |at_ns: u64| {
             let part = at_ns.min(self.end_ns) as f64 / self.end_ns as f64;
@@ -170,7 +170,7 @@ impl RunPicture {
         html! {
             svg class={ "scene run " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
                 width=(width) height=(height) {
-                (PreEscaped(STYLE))
+                (Html::from_already_escaped_const(STYLE))
                 @for (row, name) in names.iter().enumerate() {
                     @let top = row as f64 * FAULT;
                     text.name x=(LEFT - 8.0) y=(top + 14.0) text-anchor="end" { (shortened(&noun(name), LABEL_MAX)) }

@@ -3,7 +3,7 @@
 //! It is drawn for three widths, so that text always has the right size. If there is enough space, names are on the
 //! left and labels are in the bars. On a phone, a bar is only as wide as three letters, so both are above the bars.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::figure::Figure;
 use super::{Arrow, ArrowLook, Bar, BarLook, Mark, Scene};
@@ -67,7 +67,7 @@ const GAP: &str = " · ";
 const LETTERS_MIN: usize = 6;
 
 /// Returns the picture as a part of a page, once for each width of a screen.
-pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
+pub(super) fn part(scene: &Scene, headline: &str) -> Html {
     html! {
         @if scene.columns > 0 {
             div.glance role="img" aria-label=(headline) {
@@ -91,11 +91,11 @@ pub(super) fn figure(scene: &Scene) -> Figure {
     }
 }
 
-fn svg(layout: &Layout, height: f64, content: &Markup) -> Markup {
+fn svg(layout: &Layout, height: f64, content: &Html) -> Html {
     html! {
         svg class={ "scene " (layout.class) } xmlns="http://www.w3.org/2000/svg"
             viewBox={ "0 0 " (layout.width) " " (height) } width=(layout.width) height=(height) {
-            (PreEscaped(STYLE))
+            (Html::from_already_escaped_const(STYLE))
             (content)
         }
     }
@@ -177,7 +177,7 @@ impl<'a> Drawing<'a> {
         (left, self.x(bar.to).max(left + 6.0))
     }
 
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         let Scene { lanes, bars, .. } = self.scene;
         let (under, over): (Vec<_>, Vec<_>) = bars
             .iter()
@@ -207,7 +207,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    fn bar(&self, bar: &Bar) -> Markup {
+    fn bar(&self, bar: &Bar) -> Html {
         let (left, right) = self.edges(bar);
         let height = match bar.look {
             BarLook::Leads => self.layout.bar - 4.0,
@@ -221,7 +221,7 @@ impl<'a> Drawing<'a> {
 
     /// Returns the label of a bar. It is in the bar if it fits, and otherwise on the side with more room. `taken` has the
     /// lane and the edges of each label so far.
-    fn label(&self, bar: &Bar, taken: &mut Vec<Extent>) -> Markup {
+    fn label(&self, bar: &Bar, taken: &mut Vec<Extent>) -> Html {
         let (left, right) = self.edges(bar);
         let others = self.bars_of(bar.lane).filter(|other| *other != bar);
         let labels = taken
@@ -261,7 +261,7 @@ impl<'a> Drawing<'a> {
         // At a marked step, the mark's own text says what begins there.
         let is_told = place != 0 && self.scene.mark.as_ref().is_some_and(is_at_mark);
         if is_told || letters < LABEL_MIN.min(bar.text.chars().count()) {
-            return Markup::default();
+            return Html::default();
         }
         let text = fitted(&bar.text, bar.look, letters);
         let (x, anchor) = match place {
@@ -279,7 +279,7 @@ impl<'a> Drawing<'a> {
             .iter()
             .any(|(lane, other)| *lane == bar.lane && other.0 < edges.1 && edges.0 < other.1)
         {
-            return Markup::default();
+            return Html::default();
         }
         taken.push((bar.lane, edges));
 
@@ -291,7 +291,7 @@ impl<'a> Drawing<'a> {
     }
 
     /// Returns the name of a lane and the labels of its bars, which are above the bars.
-    fn line_of(&self, lane: usize, name: &str) -> Markup {
+    fn line_of(&self, lane: usize, name: &str) -> Html {
         let mut bars: Vec<_> = self.bars_of(lane).collect();
         bars.sort_by_key(|bar| bar.from);
         let letters = (self.layout.width - 2.0 * MARGIN) / (self.layout.font * LETTER);
@@ -320,7 +320,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    fn mark(&self, mark: &Mark) -> Markup {
+    fn mark(&self, mark: &Mark) -> Html {
         let (x, y) = (self.x(mark.column), self.y(mark.lane));
         let needed = self.width_of(&mark.text);
         let is_left = x + needed + 2.0 * MARGIN > self.layout.width;
@@ -339,7 +339,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    fn arrow(&self, arrow: &Arrow, labels: &[Extent]) -> Markup {
+    fn arrow(&self, arrow: &Arrow, labels: &[Extent]) -> Html {
         let (from, to) = (arrow.from, arrow.to);
         let x1 = self.x(from.1);
         let (y1, y2) = (self.edge(from, to.0, labels), self.edge(to, from.0, labels));

@@ -17,7 +17,7 @@ mod steps;
 
 use std::borrow::Cow;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use tribunal_engine::run::events::{Kind, Timeline};
 
 use self::layout::{Bar, LINE, Label, Layout, MARGIN, Row, Shape};
@@ -60,7 +60,7 @@ pub(super) fn events_of<'a>(failure: &Explanation<'a>) -> Option<(Cow<'a, Timeli
 }
 
 /// Returns the picture as a part of a page, once for each width of a screen.
-pub(super) fn part(timeline: &Timeline, key: &[usize], headline: &str) -> Markup {
+pub(super) fn part(timeline: &Timeline, key: &[usize], headline: &str) -> Html {
     html! {
         div.glance role="img" aria-label=(headline) {
             @for (class, width) in [("wide", 1100.0), ("middle", 680.0), ("narrow", 360.0)] {
@@ -79,12 +79,12 @@ pub(super) fn figure(timeline: &Timeline, key: &[usize]) -> Figure {
     }
 }
 
-fn svg(timeline: &Timeline, layout: &Layout, class: &str) -> Markup {
+fn svg(timeline: &Timeline, layout: &Layout, class: &str) -> Html {
     let Layout { width, height, .. } = *layout;
     html! {
         svg class={ "sequence " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
             width=(width) height=(height) {
-            (PreEscaped(STYLE))
+            (Html::from_already_escaped_const(STYLE))
             @for lane in &layout.lanes {
                 line.life x1=(lane.x) x2=(lane.x) y1=(lane.name.bottom()) y2=(height - MARGIN) {}
             }
@@ -100,7 +100,7 @@ fn svg(timeline: &Timeline, layout: &Layout, class: &str) -> Markup {
     }
 }
 
-fn row(timeline: &Timeline, layout: &Layout, row: &Row) -> Markup {
+fn row(timeline: &Timeline, layout: &Layout, row: &Row) -> Html {
     let kind = timeline.events[row.event].kind;
     let is_wrong = timeline.failure == Some(row.event);
     html! {
@@ -119,7 +119,7 @@ fn row(timeline: &Timeline, layout: &Layout, row: &Row) -> Markup {
 }
 
 /// Draws a label. With a background, it hides the lines of the lanes.
-fn label(label: &Label, has_background: bool) -> Markup {
+fn label(label: &Label, has_background: bool) -> Html {
     html! {
         @if has_background {
             rect.behind x=(label.left) y=(label.top) width=(label.width()) height=(label.bottom() - label.top) {}
@@ -131,7 +131,7 @@ fn label(label: &Label, has_background: bool) -> Markup {
 }
 
 /// Draws a message. One that is stopped ends with a cross.
-fn arrow(from: f64, to: f64, y: f64, is_stopped: bool) -> Markup {
+fn arrow(from: f64, to: f64, y: f64, is_stopped: bool) -> Html {
     let (length, side) = HEAD;
     let back = to - length * (to - from).signum();
     html! {

@@ -1,12 +1,12 @@
 //! Tables of what the runs of a sweep have tested.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_engine::util::quantity::grouped;
 
 use crate::report::Tested;
 
 /// Returns the tables side by side. A bar shows the order of magnitude of each count.
-pub(super) fn tables(all: &[Tested]) -> Markup {
+pub(super) fn tables(all: &[Tested]) -> Html {
     html! {
         @if !all.is_empty() {
             section {
@@ -17,7 +17,7 @@ pub(super) fn tables(all: &[Tested]) -> Markup {
     }
 }
 
-fn table(tested: &Tested) -> Markup {
+fn table(tested: &Tested) -> Html {
     let digits = |count: u64| (count as f64 + 1.0).log10();
     let most = tested
         .rows

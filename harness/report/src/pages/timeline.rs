@@ -1,6 +1,6 @@
 //! The timeline of a run as a part of a page, and the plot of the odds of its failure. `timeline.js` draws the rows.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 use tribunal_engine::run::events::{GROUPS, Odds, Timeline};
 use tribunal_engine::util::quantity::grouped;
@@ -20,7 +20,7 @@ const AFTER_FAILURE: usize = 2_000;
 const RECENT: usize = 4096;
 
 /// Returns the timeline with its filters. `key` are the events that it shows at first.
-pub fn part(timeline: &Timeline, key: &[usize]) -> Markup {
+pub fn part(timeline: &Timeline, key: &[usize]) -> Html {
     let all = timeline.events.len();
     let end = timeline
         .failure
@@ -40,7 +40,7 @@ pub fn part(timeline: &Timeline, key: &[usize]) -> Markup {
 
     html! {
         section.timeline aria-label="timeline" {
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped_const(STYLE)) }
             h3 { "Timeline" }
             @if end - first < all {
                 p.whole { "The page has steps " (grouped(first as u64 + 1)) " to " (grouped(end as u64)) ". " code { "tribunal logs" } " prints all." }
@@ -74,7 +74,7 @@ pub fn part(timeline: &Timeline, key: &[usize]) -> Markup {
                 div.rows {}
             }
             (data(&json_of(timeline, first..end, key)))
-            script { (PreEscaped(SCRIPT)) }
+            script { (Html::from_already_escaped_const(SCRIPT)) }
         }
     }
 }
@@ -128,7 +128,7 @@ const TOP: f64 = 24.0;
 const HEIGHT: f64 = 100.0;
 
 /// Plots how often continuations of the run fail. Empty if there is no jump.
-pub(super) fn odds(timeline: &Timeline) -> Markup {
+pub(super) fn odds(timeline: &Timeline) -> Html {
     html! {
         @if let Some(jump) = timeline.jump() {
             section.odds {
@@ -140,7 +140,7 @@ pub(super) fn odds(timeline: &Timeline) -> Markup {
     }
 }
 
-fn plot(all: &[Odds], [before, after]: [Odds; 2], class: &str, width: f64) -> Markup {
+fn plot(all: &[Odds], [before, after]: [Odds; 2], class: &str, width: f64) -> Html {
     let end_us = all.last().map_or(1, |last| last.at_us);
     let x = |at_us: u64| (LEFT + (width - LEFT - 12.0) * at_us as f64 / end_us as f64).round();
     let y = |percent: i64| TOP + HEIGHT - percent as f64;

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::driver::{KeptRun, Listener, Phase, Test};
@@ -248,10 +248,10 @@ impl Seen {
         subjects: &[&dyn Subject],
         finding: Option<&Finding>,
         limit: Duration,
-    ) -> Markup {
+    ) -> Html {
         if let Some(finding) = finding {
             return if finding.trace.is_some() {
-                Markup::default()
+                Html::default()
             } else if finding.shrinking.is_some() {
                 titled_charts(&finding.run.history, "Rate and latency before shrinking")
             } else {
@@ -259,7 +259,7 @@ impl Seen {
             };
         }
         let Some((run, mut outcomes)) = self.busiest else {
-            return Markup::default();
+            return Html::default();
         };
 
         let subject = subjects[run.plan];

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_histories::{Format, History, Trace, file};
 #[cfg(feature = "html")]
-use tribunal_report::pages::{Markup, html};
+use tribunal_report::pages::{Html, html};
 use tribunal_report::{Fact, Report, marks};
 
 use super::{Failure, Simulate};
@@ -88,7 +88,7 @@ fn try_to_write(
 fn write_page(folder: &Path, report: &Report<'_>) -> io::Result<String> {
     let page = folder.join("failure.html");
     marks::PAGE.check(&page)?;
-    file::write(&page, html::render(report, &Markup::default()))?;
+    file::write(&page, html::render(report, &Html::default()))?;
     Ok(page.display().to_string())
 }
 

@@ -10,7 +10,7 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use percent_encoding::percent_decode_str;
 use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
@@ -185,9 +185,9 @@ fn list(root: &Path) -> String {
             }
         }
         script {
-            (PreEscaped(FILTER))
+            (Html::from_already_escaped_const(FILTER))
             // A page about a running sweep reloads itself, unless the user is typing.
-            @if is_running { (PreEscaped(RELOAD)) }
+            @if is_running { (Html::from_already_escaped_const(RELOAD)) }
         }
     };
     pages::plain("Runs", &body)
@@ -204,7 +204,7 @@ row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase())
 });
 "#;
 
-fn row(root: &Path, run: &Path, record: &Json) -> Markup {
+fn row(root: &Path, run: &Path, record: &Json) -> Html {
     if let Err(newer) = check_version(run) {
         return html! { tr { td colspan="7" { (newer.message) } } };
     }

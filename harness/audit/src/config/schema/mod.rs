@@ -15,13 +15,13 @@
 
 mod reference;
 
+use std::borrow::Cow;
 use std::fs;
 use std::path::PathBuf;
 
-use schemars::r#gen::{SchemaGenerator, SchemaSettings};
-use schemars::schema::{RootSchema, Schema, SchemaObject};
-use schemars::visit::{Visitor, visit_schema_object};
-use schemars::{JsonSchema, schema_for};
+use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema, schema_for};
 use serde_json::{Map, Value, json};
 use tribunal_engine::judge::level::Promise;
 
@@ -34,11 +34,11 @@ use super::tables::schedule::Names;
 use super::tables::{LogFormat, Tables};
 
 impl<T: JsonSchema> JsonSchema for Spanned<T> {
-    fn is_referenceable() -> bool {
-        false
+    fn inline_schema() -> bool {
+        true
     }
 
-    fn schema_name() -> String {
+    fn schema_name() -> Cow<'static, str> {
         T::schema_name()
     }
 
@@ -47,18 +47,14 @@ impl<T: JsonSchema> JsonSchema for Spanned<T> {
     }
 }
 
-fn from_json(schema: Value) -> Schema {
-    serde_json::from_value(schema).unwrap()
-}
-
 fn one_of(names: &[&str]) -> Schema {
-    from_json(json!({"type": "string", "enum": names}))
+    json_schema!({"type": "string", "enum": names})
 }
 
 /// Returns the schema of a table that has no other keys than these.
 fn table_of(keys: impl Iterator<Item = (String, Value)>) -> Schema {
     let keys = Map::from_iter(keys);
-    from_json(json!({"type": "object", "properties": keys, "additionalProperties": false}))
+    json_schema!({"type": "object", "properties": keys, "additionalProperties": false})
 }
 
 pub(super) fn network(_: &mut SchemaGenerator) -> Schema {
@@ -68,7 +64,7 @@ pub(super) fn network(_: &mut SchemaGenerator) -> Schema {
 
 pub(super) fn harmless(_: &mut SchemaGenerator) -> Schema {
     let names = tribunal_engine::judge::evidence::Harmless::ALL;
-    from_json(json!({"type": "array", "items": {"type": "string", "enum": names}}))
+    json_schema!({"type": "array", "items": {"type": "string", "enum": names}})
 }
 
 pub(super) fn protocol(_: &mut SchemaGenerator) -> Schema {
@@ -87,34 +83,34 @@ pub(super) fn level(_: &mut SchemaGenerator) -> Schema {
         "read-committed",
     ];
     assert!(usual.iter().all(|it| it.parse::<Promise>().is_ok()));
-    from_json(json!({"type": "string", "examples": usual}))
+    json_schema!({"type": "string", "examples": usual})
 }
 
 pub(super) fn optional_faults(_: &mut SchemaGenerator) -> Schema {
     let names = names_besides(&[]);
     let pattern = format!("^({})(:.+)?$", names.join("|"));
     let name = json!({"type": "string", "pattern": pattern, "examples": names});
-    from_json(json!({"type": "array", "items": name}))
+    json_schema!({"type": "array", "items": name})
 }
 
 pub(super) fn targets(_: &mut SchemaGenerator) -> Schema {
     let target = one_of(&["one", "primaries", "minority", "majority", "all"]);
-    from_json(json!({"type": "array", "items": target}))
+    json_schema!({"type": "array", "items": target})
 }
 
 /// A list of parts of messages, HTTP statuses or exit codes.
 pub(super) fn errors(_: &mut SchemaGenerator) -> Schema {
-    from_json(json!({"type": "array", "items": {"type": ["string", "integer"]}}))
+    json_schema!({"type": "array", "items": {"type": ["string", "integer"]}})
 }
 
 pub(super) fn down_max(_: &mut SchemaGenerator) -> Schema {
-    from_json(json!({"anyOf": [{"type": "integer", "minimum": 1}, one_of(&["minority"])]}))
+    json_schema!({"anyOf": [{"type": "integer", "minimum": 1}, one_of(&["minority"])]})
 }
 
 pub(super) fn logs(_: &mut SchemaGenerator) -> Schema {
     let formats = json!(schema_for!(LogFormat));
     table_of(formats["oneOf"].as_array().unwrap().iter().map(|format| {
-        let name = format["enum"][0].as_str().unwrap().to_owned();
+        let name = format["const"].as_str().unwrap().to_owned();
         let path = json!({"type": "string", "description": format["description"]});
         (name, path)
     }))
@@ -125,34 +121,43 @@ pub(super) fn statements(generator: &mut SchemaGenerator) -> Schema {
     table_of(statements::names().map(|name| (name, forms.clone())))
 }
 
-/// Removes what means nothing in TOML: Rust's sizes of integers, and null as a default.
-#[derive(Clone, Debug)]
-struct ForToml;
+/// Removes what means nothing in TOML: Rust's sizes of integers, and null. Also joins the lines of a description.
+fn for_toml(schema: &mut Schema) {
+    let Some(keys) = schema.as_object_mut() else {
+        return;
+    };
+    keys.retain(|key, value| key != "format" && !value.is_null());
 
-impl Visitor for ForToml {
-    fn visit_schema_object(&mut self, schema: &mut SchemaObject) {
-        schema.format = None;
-        if let Some(metadata) = &mut schema.metadata {
-            metadata.default.take_if(|it| it.is_null());
+    if let Some(Value::Array(types)) = keys.get_mut("type") {
+        types.retain(|it| it != "null");
+        if let [only] = &types[..] {
+            keys["type"] = only.clone();
         }
-        visit_schema_object(self, schema);
+    }
+    if let Some(Value::Array(choices)) = keys.get_mut("anyOf") {
+        choices.retain(|it| it["type"] != "null");
+        if choices.len() == 1 {
+            let only = keys.remove("anyOf").unwrap();
+            keys.insert("allOf".to_owned(), only);
+        }
+    }
+
+    if let Some(Value::String(text)) = keys.get_mut("description") {
+        let paragraphs = Vec::from_iter(text.split("\n\n").map(|it| it.replace('\n', " ")));
+        *text = paragraphs.join("\n\n");
     }
 }
 
-fn schema() -> RootSchema {
-    let mut settings = SchemaSettings::draft07().with_visitor(ForToml);
-    settings.option_add_null_type = false;
-
+fn schema() -> Schema {
+    let settings = SchemaSettings::draft07().with_transform(RecursiveTransform(for_toml));
     let mut generator = settings.into_generator();
     let own_fault = generator.subschema_for::<OwnFaultTable>();
     let mut root = generator.into_root_schema_for::<Tables>();
-    root.schema.metadata().title = Some("Tribunal subject file".to_owned());
+    root.insert("title".to_owned(), json!("Tribunal subject file"));
 
     // Any other key of `[faults]` names a fault of the user.
-    let Some(Schema::Object(faults)) = root.definitions.get_mut(&FaultsTable::schema_name()) else {
-        panic!("[faults] has no definition");
-    };
-    faults.object().additional_properties = Some(Box::new(own_fault));
+    let faults = root.pointer_mut(&format!("/definitions/{}", FaultsTable::schema_name()));
+    faults.expect("[faults] has a definition")["additionalProperties"] = json!(own_fault);
     root
 }
 

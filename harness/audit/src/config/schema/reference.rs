@@ -116,7 +116,8 @@ fn kind(root: &Value, schema: &Value) -> String {
     let schema = resolved(root, schema);
     let forms = list(&schema["anyOf"]).iter().chain(list(&schema["oneOf"]));
     let mut choices = Vec::from_iter(forms.map(|it| kind(root, it)));
-    choices.extend(list(&schema["enum"]).iter().map(|it| format!("`{it}`")));
+    let names = list(&schema["enum"]).iter().chain(schema.get("const"));
+    choices.extend(names.map(|it| format!("`{it}`")));
     if !choices.is_empty() {
         return choices.join(", ");
     }

@@ -4,13 +4,14 @@ use std::ffi::OsStr;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use std::{fs, io, slice};
 
 use fuser::{
-    BsdFileFlags, FileAttr, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
-    OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry,
-    ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
+    FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
+    KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyData, ReplyDirectory,
+    ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, SecurityContext, SetAttr,
+    WriteFlags,
 };
 use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
@@ -128,6 +129,12 @@ fn scope_of(file: &Path, bytes: Option<Range<u64>>) -> SyncScope<'_> {
 
 // There is no `create`: to create a file, the kernel calls `mknod` and then opens the file.
 impl Filesystem for Volume {
+    /// With asynchronous direct I/O, the parts of a write could arrive in any order, and a short write would fail.
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
+        Ok(())
+    }
+
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         self.answer_with(parent, name, reply, |_| Ok(()));
     }
@@ -144,33 +151,23 @@ impl Filesystem for Volume {
         &self,
         _: &Request,
         ino: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
         _: bool,
         reply: ReplyAttr,
     ) {
         let set = || {
-            if let Some(length) = size {
+            if let Some(length) = changes.size {
                 self.resize(ino, length)?;
             }
-            if let Some(mode) = mode {
-                self.set_mode(ino, mode)?;
+            if let Some(mode) = changes.mode {
+                self.set_mode(ino, mode.bits().into())?;
             }
-            if uid.is_some() || gid.is_some() {
-                self.set_owner(ino, uid, gid)?;
+            if changes.uid.is_some() || changes.gid.is_some() {
+                self.set_owner(ino, changes.uid, changes.gid)?;
             }
-            if atime.is_some() || mtime.is_some() {
-                self.set_times(ino, [atime, mtime])?;
+            if changes.atime.is_some() || changes.mtime.is_some() {
+                self.set_times(ino, [changes.atime, changes.mtime])?;
             }
             self.attributes(ino)
         };
@@ -187,14 +184,26 @@ impl Filesystem for Volume {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        kind: FileType,
+        mode: fuser::Mode,
+        _umask: fuser::Mode,
         _rdev: u32,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
+        let kind = match kind {
+            FileType::RegularFile => Kind::RegularFile,
+            FileType::NamedPipe => Kind::Fifo,
+            FileType::Socket => Kind::Socket,
+            FileType::CharDevice => Kind::CharacterDevice,
+            FileType::BlockDevice => Kind::BlockDevice,
+            FileType::Directory => Kind::Directory,
+            FileType::Symlink => Kind::Symlink,
+        };
+
+        let mode = u32::from(mode.bits());
         self.create_with((parent, name), Some(owner), reply, &|path| {
-            let kind = Kind::from_raw_mode(mode as RawMode);
             rustix::fs::mknodat(CWD, path, kind, Mode::from_raw_mode(mode as RawMode), 0)?;
             set_mode(path, mode)
         });
@@ -205,14 +214,15 @@ impl Filesystem for Volume {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        mode: fuser::Mode,
+        _umask: fuser::Mode,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         self.create_with((parent, name), Some(owner), reply, &|path| {
             fs::create_dir(path)?;
-            set_mode(path, mode)
+            set_mode(path, mode.bits().into())
         });
     }
 
@@ -231,6 +241,7 @@ impl Filesystem for Volume {
         name: &OsStr,
         target: &Path,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         self.create_with((parent, name), Some(owner), reply, &|path| {
@@ -474,9 +485,10 @@ impl Filesystem for Volume {
         _: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: fuser::FallocateFlags,
         reply: ReplyEmpty,
     ) {
+        let mode = mode.bits();
         let allocate = || {
             let (opened, end) = (self.file(ino)?, offset + length);
             let file = &path_of(&opened);

@@ -136,7 +136,7 @@ impl Placement {
                 ),
             };
             if has_kind && (has_key || attempt >= DRAWS_MAX / 2) {
-                self.key = Some(call.key.clone()).filter(|_| !is_read);
+                self.key = (!is_read).then(|| call.key.clone());
                 *workload = copy;
                 return Some(invocation);
             }

@@ -232,7 +232,7 @@ fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<
     } else if is_first && after.starts_with(blanks) {
         // `requirepass abcd` in a server's configuration.
         let line = spaced.split('\n').next()?.trim_end();
-        (Some(spaced).filter(|_| !line.contains(' '))?, false)
+        ((!line.contains(' ')).then_some(spaced)?, false)
     } else {
         return None;
     };

@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Dependency, Judgement};
 use tribunal_histories::{History, Value};
@@ -69,7 +69,7 @@ impl<'a> Cycles<'a> {
     }
 
     /// Returns a single picture with all cycles below one another.
-    pub fn svg(&self) -> Markup {
+    pub fn svg(&self) -> Html {
         self.figure().svg
     }
 
@@ -86,7 +86,7 @@ impl<'a> Cycles<'a> {
         let svg = html! {
             svg.cycle xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (top) } width=(width) height=(top)
                 role="img" aria-label="a cycle of dependencies between transactions" {
-                (PreEscaped(STYLE))
+                (Html::from_already_escaped_const(STYLE))
                 @for part in &drawn { (part) }
             }
         };
@@ -97,12 +97,7 @@ impl<'a> Cycles<'a> {
     }
 
     /// Draws a cycle, beginning at a height. Returns the cycle's width and its lower end.
-    fn draw(
-        &self,
-        cycle: &[Dependency],
-        mut top: usize,
-        drawn: &mut Vec<Markup>,
-    ) -> (usize, usize) {
+    fn draw(&self, cycle: &[Dependency], mut top: usize, drawn: &mut Vec<Html>) -> (usize, usize) {
         let boxes = cycle.iter().map(|link| self.lines(link.before));
         let boxes: Vec<_> = boxes.collect();
         let lengths = boxes.iter().flatten().map(|line| line.chars().count());
@@ -156,11 +151,11 @@ impl<'a> Cycles<'a> {
     }
 }
 
-fn text((x, y): (usize, usize), text: &str) -> Markup {
+fn text((x, y): (usize, usize), text: &str) -> Html {
     html! { text x=(x) y=(y) { (text) } }
 }
 
-fn arrow(path: &str) -> Markup {
+fn arrow(path: &str) -> Html {
     html! { path.dependency d=(path) marker-end="url(#tip)" {} }
 }
 

@@ -13,7 +13,7 @@ mod window;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
@@ -155,7 +155,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
 
 /// Draws a history as a part of a page. The object that is wrong is open, or else the one with the most operations. The
 /// others are collapsed. The timeline has the names of the nodes.
-pub(super) fn part(subject: &JudgedHistory<'_>, timeline: Option<&Timeline>) -> Markup {
+pub(super) fn part(subject: &JudgedHistory<'_>, timeline: Option<&Timeline>) -> Html {
     let object = DrawnObject::of(subject);
     html! {
         (drawing(subject, timeline, &object, &MarkedOperations::of(subject), OPERATIONS_MAX))
@@ -168,7 +168,7 @@ fn others(
     subject: &JudgedHistory<'_>,
     timeline: Option<&Timeline>,
     others: &[DrawnObject],
-) -> Markup {
+) -> Html {
     let mut room = OPERATIONS_OF_OTHERS;
     let has_room = |other: &&DrawnObject| {
         let left = room.checked_sub(other.operations.len().min(OPERATIONS_OTHERS_MAX));
@@ -204,7 +204,7 @@ fn drawing(
     object: &DrawnObject,
     marked: &MarkedOperations<'_>,
     operations_max: usize,
-) -> Markup {
+) -> Html {
     let is_wrong = !marked.positions.is_empty();
     let order = match marked.core {
         Some(core) => order::before_violation(subject, core),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use miniz_oxide::deflate::compress_to_vec;
 use serde_json::json;
 use tribunal_engine::run::fault_spans::fault_spans;
@@ -19,10 +19,10 @@ const WHAT_MAX: usize = 40;
 const LEVEL: u8 = 6;
 
 /// Returns the operations as a part of a page.
-pub(super) fn part(history: &History, operations: &[Operation]) -> Markup {
+pub(super) fn part(history: &History, operations: &[Operation]) -> Html {
     let compressed = compress_to_vec(text(history, operations).as_bytes(), LEVEL);
     let packed = BASE64_STANDARD.encode(compressed);
-    html! { script.packed type="text/plain" { (PreEscaped(packed)) } }
+    html! { script.packed type="text/plain" { (Html::from_already_escaped(packed)) } }
 }
 
 /// Returns the text to pack. The first line has the data that the operations share. Each other line is an operation:

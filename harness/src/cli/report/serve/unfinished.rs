@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use serde_json::Value as Json;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_report::explain::violation_label;
@@ -66,7 +66,7 @@ impl Unfinished {
             }
             (self.table(run))
             p { a href="/" { "All runs" } }
-            @if self.is_running { script { (PreEscaped("setTimeout(() => location.reload(), 4000);")) } }
+            @if self.is_running { script { (Html::from_already_escaped_const("setTimeout(() => location.reload(), 4000);")) } }
         };
         pages::plain(
             if self.is_running {
@@ -79,7 +79,7 @@ impl Unfinished {
     }
 
     /// Lists the seeds of an audit that have begun, and the last runs that have ended.
-    fn table(&self, run: &Path) -> Markup {
+    fn table(&self, run: &Path) -> Html {
         let is_open =
             |seed: &String| seed.parse::<u64>().is_ok() && !run.join(RUNS).join(seed).exists();
         let open: Vec<_> = names_in(&run.join("nodes")).filter(is_open).collect();
@@ -116,7 +116,7 @@ fn names_in(folder: &Path) -> impl Iterator<Item = String> + use<> {
 }
 
 /// Links to the logs of a seed's nodes. In virtual time, they exist only when its run has ended.
-fn logs(run: &Path, seed: &str) -> Markup {
+fn logs(run: &Path, seed: &str) -> Html {
     let names =
         (0..=16).flat_map(|node| ["log", "stderr"].map(|suffix| format!("n{node}.{suffix}")));
     let folder = format!("nodes/{seed}");

@@ -180,7 +180,7 @@ fn json_name(text: &str) -> String {
     let pieces: Vec<_> = text.split('"').skip(1).collect();
     let is_name = |text: &str| text.len() <= 32 && !text.is_empty();
     let mut keys = Vec::new();
-    for (index, pair) in pieces.chunks_exact(2).enumerate() {
+    for (index, pair) in pieces.as_chunks::<2>().0.iter().enumerate() {
         let Some(rest) = pair[1].trim().strip_prefix(':').map(str::trim) else {
             continue;
         };

@@ -209,7 +209,7 @@ pub(super) fn elements(xml: &str, name: &str) -> Vec<String> {
     let mut texts = Vec::new();
     loop {
         match reader.read_event() {
-            Ok(Event::Start(tag)) if tag.local_name().as_ref() == name.as_bytes() => {
+            Ok(Event::Start(tag)) if tag.local_name().as_ref() == name => {
                 let span = reader.read_to_end(tag.name()).unwrap_or_default();
                 let text = xml.get(span.start as usize..span.end as usize);
                 texts.extend(text.and_then(|it| unescape(it).ok()).map(String::from));

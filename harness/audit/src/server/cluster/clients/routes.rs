@@ -193,7 +193,7 @@ impl Routes {
         self.working.insert((access, ended.call.function));
         self.unknown.remove(&(ended.node, access));
         if access == Access::Update {
-            self.accepting = Some(ended.node).filter(|_| !is_shared);
+            self.accepting = (!is_shared).then_some(ended.node);
             self.numbers
                 .extend(self.last_number.take().zip(self.accepting));
         }
