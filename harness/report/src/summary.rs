@@ -9,7 +9,7 @@
 //!   covered    1,204 operations (1,131 ok)
 //!   faults     12 partitions, 9 kills, 1 pause
 //!   disabled   power failures, clock faults and 5 more; add them as in --faults all,disk
-//!   not tried  7 of 18 fault scenarios, such as one-way partition from one node
+//!   not tried  7 of 18 fault variants, such as one-way partition from one node
 //! ```
 
 mod doubts;

@@ -14,6 +14,7 @@ use super::system::Recoverable;
 use super::trial::{QUICK_US, Trial, await_rejoin, keep_up_load, rest, try_outage};
 use super::work::Blame;
 use crate::judge::evidence::{Limit, Symptom};
+use crate::util::text::listed;
 
 /// The first try of an outage waits at least this many times the slowest failover of the fresh copy.
 const QUICK_FACTOR: u64 = 3;
@@ -158,7 +159,7 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
     if let Some(absent) = demand.broken.filter(|_| plan.tolerates > 0) {
         system.record_mut().omissions.push(
             Symptom::FreshCopyFailed {
-                absent: absent.to_string(),
+                absent: listed(absent.iter()),
             }
             .into(),
         );

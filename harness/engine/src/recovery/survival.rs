@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeSet;
 
 use crate::plan::nemesis::{DiskLoss, Fault, Grudge};
+use crate::util::text::listed;
 
 /// The most replicas of which every minority is tried. Seven have 35 of three nodes. Beyond that, only neighbours are.
 const ALL_SUBSETS_MAX: usize = 7;
@@ -205,14 +206,15 @@ impl Survival {
             ""
         };
         let among = if replicas.len() < nodes {
-            format!(" of {replicas}")
+            format!(" of {}", listed(replicas.iter()))
         } else {
             String::new()
         };
 
         let mut clauses = Vec::new();
         if !self.failed.is_empty() {
-            let failed = Vec::from_iter(self.failed.iter().map(NodeSet::to_string)).join(" or ");
+            let failed = self.failed.iter().map(|nodes| listed(nodes.iter()));
+            let failed = Vec::from_iter(failed).join(" or without ");
             clauses.push(format!(
                 "no write within {} s without {failed}",
                 self.waited_us / 1_000_000
@@ -228,7 +230,7 @@ impl Survival {
         clauses.extend(self.loses_keys.then(|| "only for some keys".to_owned()));
         clauses.extend(
             self.next()
-                .map(|it| format!("the loss of {it} could not be tested")),
+                .map(|it| format!("the loss of {} could not be tested", listed(it.iter()))),
         );
         format!("{} ({})", clauses.join(", but "), method.name())
     }

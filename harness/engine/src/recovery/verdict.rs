@@ -5,6 +5,7 @@ use tribunal_histories::NodeId;
 
 use super::work::{Blame, Part, Stall};
 use crate::judge::LIVENESS;
+use crate::util::text::listed;
 
 impl Stall {
     /// Says which part has stalled, and for how long after `what_ended`.
@@ -15,8 +16,7 @@ impl Stall {
         {
             "the cluster".to_owned()
         } else {
-            let names = Vec::from_iter(work.nodes.iter().map(name)).join(" and ");
-            names.replacen(" and ", ", ", work.nodes.len().saturating_sub(2))
+            listed(work.nodes.iter().map(name))
         };
         let failure = match (&work.part, &work.detail) {
             (Part::FinalReads, None) => "answered nothing".to_owned(),

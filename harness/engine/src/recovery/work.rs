@@ -7,7 +7,7 @@ use crate::investigate::regression::at_one_node;
 use crate::judge::evidence::Omission;
 use crate::plan::generator::Call;
 use crate::plan::script::ScriptedOperation;
-use crate::util::text::shown;
+use crate::util::text::{listed, shown};
 
 /// A part is in a loop if it does the same work this often without advancing.
 const REPEATS_MAX: u64 = 200;
@@ -58,7 +58,9 @@ impl Part {
             Self::Lock { property, key } => format!("did not take key {key} of `{property}`"),
             Self::MemberChange => "completed no change of members".to_owned(),
             Self::MemberList => "listed the wrong members".to_owned(),
-            Self::Quorum(absent) => format!("completed no update without {absent}"),
+            Self::Quorum(absent) => {
+                format!("completed no update without {}", listed(absent.iter()))
+            }
             Self::Checker(name) => format!("did not satisfy `{name}`"),
         }
     }

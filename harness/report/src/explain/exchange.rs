@@ -12,6 +12,7 @@
 use std::ops::Range;
 
 use tribunal_engine::run::events::{StepKind, Story, StoryStep};
+use tribunal_engine::util::text::listed;
 
 use super::operation::shortened;
 
@@ -313,14 +314,4 @@ fn common<'a>(mut texts: impl Iterator<Item = &'a str>) -> &'a str {
 /// Returns the kind of a message, which is its first word.
 fn kind(message: &str) -> &str {
     message.split(' ').next().unwrap_or_default()
-}
-
-/// Joins names: `n1`, `n1 and n2`, `n1, n2 and n3`.
-pub(super) fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    let names: Vec<_> = names.collect();
-    match &names[..] {
-        [] => String::new(),
-        [one] => (*one).to_owned(),
-        [others @ .., last] => format!("{} and {last}", others.join(", ")),
-    }
 }

@@ -5,9 +5,9 @@
 
 use tribunal_engine::run::events::Story;
 use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::text::listed;
 use tribunal_histories::{History, Kind, Operation, Role, SortedSet};
 
-use super::exchange::listed;
 use super::operation::asked;
 use super::stall::Stall;
 

@@ -9,9 +9,10 @@ use std::ops::Range;
 use tribunal_engine::run::events::words::numbered;
 use tribunal_engine::run::events::{Standing, Story};
 use tribunal_engine::util::quantity::counted;
+use tribunal_engine::util::text::listed;
 use tribunal_histories::{History, Kind, Operation, Role};
 
-use super::exchange::{Exchange, listed};
+use super::exchange::Exchange;
 use super::waiting::Waiting;
 
 /// If more nodes than this have become leader since a client was answered, leadership changes without end.

@@ -97,8 +97,8 @@ pub(super) fn grid(faults: &FaultCoverage, disabled: &[String]) -> Html {
     html! {
         section {
             h2 { "Faults" }
-            p.whole { "The search tried " (tried) " of " (possible.len()) " scenarios. Empty cells do not apply." }
-            div.grid tabindex="0" role="region" aria-label="fault scenarios" {
+            p.whole { "The search tried " (tried) " of " (possible.len()) " variants. Empty cells do not apply." }
+            div.grid tabindex="0" role="region" aria-label="fault variants" {
                 table {
                     thead { tr { th { "fault" } @for (_, heading) in &columns { th { (heading) } } } }
                     @for row in possible.iter().filter(|it| it.condition.is_none()) {

@@ -74,7 +74,7 @@ impl Report<'_> {
         let kinds = self.facts.extract_if(.., |it| it.label == NOT_TRIED).last();
         let lines = [
             kinds.map(|it| it.text),
-            untried_scenarios(faults, &untried),
+            untried_faults(faults, &untried),
             snapshot,
         ];
         let lines = Vec::from_iter(lines.into_iter().flatten());
@@ -106,9 +106,9 @@ impl Report<'_> {
     }
 }
 
-fn untried_scenarios(faults: &FaultCoverage, untried: &[String]) -> Option<String> {
+fn untried_faults(faults: &FaultCoverage, untried: &[String]) -> Option<String> {
     let (first, count) = (untried.first()?, untried.len());
-    let possible = counted(faults.possible.len() as u64, "fault scenario");
+    let possible = counted(faults.possible.len() as u64, "fault variant");
     let link = if count == 1 { ":" } else { ", such as" };
     Some(format!("{count} of {possible}{link} {first}"))
 }

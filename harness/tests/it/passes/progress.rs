@@ -110,7 +110,7 @@ fn a_silent_follower_shows_when_the_cluster_depends_on_it() {
     let place = store(&restart("n3"));
     audits(
         &place,
-        "1 --set it=copy-stops => completed no update without {n1}",
+        "1 --set it=copy-stops => completed no update without n1",
     );
     place.run_all("0 replay --set it=needs-all");
 }
@@ -120,11 +120,11 @@ fn a_silent_follower_shows_when_the_cluster_depends_on_it() {
 fn a_promised_failover_is_tested() {
     audits(
         &store(&restart("n3")),
-        "0 --set it=needs-n2 => no write within 4 s without {n2}",
+        "0 --set it=needs-n2 => no write within 4 s without n2",
     );
     audits(
         &store(&format!("tolerates = 'minority'\n{}", restart("n3"))),
-        "1 --set it=needs-n2 => completed no update without {n2}
+        "1 --set it=needs-n2 => completed no update without n2
          0 --set it=needs-n2 --faults none => `tolerates` needs pauses",
     );
 }

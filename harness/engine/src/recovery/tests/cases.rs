@@ -139,14 +139,14 @@ fn the_cluster_must_survive_as_many_outages_as_a_fresh_copy() {
     audits(
         "valid   kill=5 voters=5 => survives the loss of any 2 nodes
          invalid kill=5 voters=5 FollowerStuck => completed no update without
-         invalid kill=3 forward FollowerStuck => completed no update without {n2}
+         invalid kill=3 forward FollowerStuck => completed no update without n2
          invalid kill=3 NeverVotes => (no leader)
          invalid kill=3 fixed-primary FollowerStuck
-         valid   kill=3 fixed-primary down-max => no write within 60 s without {n1}
-         invalid kill=3 fixed-primary tolerates=1 => completed no update without {n1}
-         valid   kill=3 needs-all => without {n1} or {n2} or {n3}
+         valid   kill=3 fixed-primary down-max => no write within 60 s without n1
+         invalid kill=3 fixed-primary tolerates=1 => completed no update without n1
+         valid   kill=3 needs-all => without n1 or without n2 or without n3
          invalid kill=3 needs-all down-max
-         valid   kill=3 voters=4 read-replica tolerates=1 => without {n1 n2}, but survives
+         valid   kill=3 voters=4 read-replica tolerates=1 => without n1 and n2, but survives
          invalid kill=3 voters=4 read-replica tolerates=2
          valid   kill=2 witness loading=100 election=70 tolerates=1
          unknown kill=3 refusable=1 tolerates=1 => no update left that must succeed",
@@ -190,7 +190,7 @@ fn service_must_be_sustained() {
          unknown kill=3 forward ReadsFail => fewer than
          unknown real-time kill=1 voters=1 ReadsFail => fewer than
          valid   kill=3 forward busy=30
-         invalid kill=3 tolerates=1 QueueFills => completed no update without {n1} (queue full)
+         invalid kill=3 tolerates=1 QueueFills => completed no update without n1 (queue full)
          valid   kill=3 QueueFills => no write within
          unknown kill=1 voters=1 orders BuffersLeak => as after a leak
          valid   kill=1 voters=1 refusable=1 BuffersLeak",
