@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A preprocessor for mdBook. The book holds only `docs/`, so this turns each link into `harness/` into a path.
+"""A preprocessor for mdBook. The book holds only `docs/`, so this turns each link out of it into a path.
 
 `[a report](../harness/a.md#cause)` becomes "a report (`harness/a.md`)".
 """
@@ -8,7 +8,7 @@ import json
 import re
 import sys
 
-LINK = re.compile(r"\[([^\[\]]+)\]\((?:\.\./)+(harness/[^)#]+)[^)]*\)")
+LINK = re.compile(r"\[([^\[\]]+)\]\((?:\.\./)+((?:harness/|ci/|CHANGELOG)[^)#]+)[^)]*\)")
 
 # mdBook first asks with arguments whether a renderer is supported, and takes the exit code 0 for yes.
 if len(sys.argv) == 1:

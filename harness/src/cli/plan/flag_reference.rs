@@ -70,6 +70,9 @@ fn row(arg: &Arg) -> String {
             let _ = write!(text, " [default: {}]", defaults.join(","));
         }
     }
+    if arg.is_required_set() && !arg.is_positional() {
+        text += " [required]";
+    }
     if let Some(variable) = arg.get_env().filter(|_| !arg.is_hide_env_set()) {
         let _ = write!(text, " [env: {}]", variable.display());
     }

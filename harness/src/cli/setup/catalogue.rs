@@ -314,7 +314,7 @@ fn operation(shape: &Shape) -> String {
     text
 }
 
-pub(super) fn properties() -> Vec<Entry> {
+fn properties() -> Vec<Entry> {
     let of = |protocol: &Protocol| properties_for(protocol.name).unwrap_or_default().iter();
     let name = |info: &PropertyInfo| (info.id, info.name);
     let entry = |info: &PropertyInfo| {

@@ -3,9 +3,11 @@
 
 use std::fmt::Write;
 
+use tribunal_checkers::properties::events;
+use tribunal_histories::SortedSet;
 use tribunal_report::exit::EXIT_CODES;
 
-use super::catalogue::{Entry, Fact, SECTIONS, Section, properties};
+use super::catalogue::{Entry, Fact, SECTIONS, Section};
 
 /// Returns the page with everything that users can choose from.
 pub(crate) fn markdown() -> String {
@@ -77,16 +79,17 @@ fn write_entry(page: &mut String, entry: &Entry) {
     }
 }
 
-/// Writes the properties of protocols, with the codes by which reports name them.
+/// Writes the properties of protocol events, with the codes by which reports name them.
 fn property_table(page: &mut String) {
     page.push_str(
-        "\n## properties\n\nReports and --properties use these codes and names. `tribunal list properties PROTOCOL` \
-         gives the source of each.\n\n| code | name | statement |\n|---|---|---|\n",
+        "\n## properties\n\nThese are the properties of [protocol events](protocol-events.md#properties). `tribunal list \
+         properties PROTOCOL` has those of a built-in protocol.\n\n| code | name | statement |\n|---|---|---|\n",
     );
-    for entry in properties() {
-        let code = entry.id.unwrap_or_default();
-        let statement = entry.about.replace('|', "\\|");
-        let _ = writeln!(page, "| {code} | {} | {statement} |", entry.name);
+
+    let mut listed = SortedSet::new();
+    for info in events::properties().filter(|info| listed.insert(info.id)) {
+        let statement = info.statement.replace('|', "\\|");
+        let _ = writeln!(page, "| {} | {} | {statement} |", info.id, info.name);
     }
 }
 

@@ -14,7 +14,6 @@ const FORMATS: &str = include_str!("../../../../docs/reference/history-formats.m
 const OUTPUT: &str = include_str!("../../../../docs/reference/output.md");
 const EXPLORATION: &str = include_str!("../../../../docs/guides/exploration.md");
 pub(crate) const SERVERS: &str = include_str!("../../../../docs/guides/servers.md");
-const HOSTS: &str = include_str!("../../../../docs/guides/remote-hosts.md");
 const SUBJECTS: &str = include_str!("../../../../docs/reference/subject-file.md");
 
 /// A fenced block: its language, the name after it, and its text.
@@ -96,7 +95,6 @@ fn the_profile_on_the_page_is_one() {
 fn the_subject_file_on_the_page_is_one() {
     let place = Place::new();
     write_files(SUBJECTS, place.path());
-    write_files(HOSTS, place.path());
     // The page's server is no program, so the audit ends when everything has been read and checked.
     let audit = "audit file subject.toml --real-time";
     let ended = place.run(audit).with(69);
