@@ -135,6 +135,26 @@ fn a_stepped_run_has_the_size_that_was_asked_for() {
     }
 }
 
+#[needs(python3, ptrace)]
+#[test]
+fn a_run_that_is_too_slow_for_its_operations_says_so() {
+    let place = Place::new();
+    place.write(
+        "slow.py",
+        r#"import json, sys, time
+for message in map(json.loads, sys.stdin):
+    time.sleep(0.2)
+    body = message["body"]
+    body |= {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#,
+    );
+
+    let flags = "--virtual-time -w echo --nodes 1 --faults none --seed 0 --ops 400 --rate 1000";
+    let ended = audit(&place, flags, "python3 slow.py").with(0);
+    says(&ended.out, &["of 400 operations on average"]);
+}
+
 /// The node cannot be faster than this, however idle the machine is.
 #[needs(python3)]
 #[test]

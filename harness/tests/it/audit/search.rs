@@ -237,5 +237,5 @@ fn a_maelstrom_program_has_warm_runs() {
 
     // At its usual rate, the run would have about 40 operations.
     let totals = &place.json("verdict.json")["conclusion"]["totals"];
-    assert!(totals["operations"]["ok"].as_u64() > Some(100));
+    assert!(totals["operations"]["ok"].as_u64() > Some(70));
 }

@@ -149,8 +149,9 @@ fn a_follower_of_a_maelstrom_program_must_catch_up() {
     );
 
     let handler = "    def on_append(self, sender: str, body: Body) -> None:\n";
+    let follower = "('n1' if sender == 'n2' else 'n2')";
     let stopping = format!(
-        "{handler}        if self.name == 'n2' and len(self.log) > 20:\n            return\n"
+        "{handler}        if self.name == {follower} and len(self.log) > 20:\n            return\n"
     );
     place.write("raft.py", raft.replace(handler, &stopping));
     place.run_all(
