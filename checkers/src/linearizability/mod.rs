@@ -34,7 +34,7 @@ pub use methods::validate_skipped_methods;
 
 use std::collections::BTreeMap;
 
-use tribunal_histories::{History, Value};
+use tribunal_histories::{History, Operation, Value};
 
 use crate::model::any::AnyModel;
 use crate::model::{Model, ObjectKind};
@@ -44,8 +44,8 @@ use crate::verdict::{
 };
 use crate::wording::count;
 use evidence::aborted::{self, Impossible};
-use evidence::explanation;
 use evidence::minimal::Disagreement;
+use evidence::{alternatives, explanation};
 use exact::windows::Window;
 use monitors::Conflict;
 use monitors::impossible_sums::WrongSum;
@@ -327,7 +327,12 @@ impl Judge<'_> {
                 let Self { model, history, .. } = self;
                 let limits = self.request.limits;
                 let culprits = aborted::culprits(model, history, impossible, limits, self.stop);
-                let sentences = explanation::sentences(history, &core, &culprits, describe);
+                let could_return = &|read: &Operation, value: &Value| {
+                    alternatives::could_return(model, history, read, value, limits, self.stop)
+                };
+
+                let sentences =
+                    explanation::sentences(history, &core, &culprits, describe, could_return);
                 let counterexample = Counterexample::Core(core);
                 Verdict::new(name, Judgement::Invalid { counterexample }, sentences)
             }

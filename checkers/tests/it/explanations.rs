@@ -1,8 +1,9 @@
 //! Golden texts of explanations, one for each kind of violation.
 
-use tribunal_checkers::{CheckRequest, Counterexample, states_along};
+use tribunal_checkers::{Answer, CheckRequest, Counterexample, states_along};
+use tribunal_histories::Digest;
 
-use crate::script::{counterexample, history, sentences};
+use crate::script::{counterexample, history, judge, sentences};
 
 #[test]
 fn stale_read() {
@@ -34,6 +35,49 @@ fn values_from_nowhere_and_from_the_future() {
     No linearization includes this operation. The value could only be 1.
     This operation alone is a counterexample.
     ");
+}
+
+#[test]
+fn a_compare_and_set_that_cannot_have_succeeded_offers_no_value() {
+    let script = "0 write 1; 1 invoke cas [12,15]; 2 invoke cas [1,2]; 0 read -> 7";
+    let text = sentences("cas-register", script);
+    assert!(text.contains("The value could only be 1 or 2."), "{text}");
+}
+
+/// The last read is wrong. It is repeated with every value that the updates use.
+#[test]
+fn the_values_that_are_offered_are_those_that_the_checker_accepts() {
+    const VALUES: u64 = 4;
+    let mut offers = 0;
+    for seed in 0..300_u64 {
+        let draw =
+            |step: u64, part: &str| Digest::default().then(&format!("{seed} {step} {part}")).0 >> 8;
+        let update = |step: u64| {
+            let [old, new] = ["old", "new"].map(|part| draw(step, part) % VALUES);
+            match draw(step, "kind") % 3 {
+                0 => format!("{step} write {new}"),
+                1 => format!("{step} invoke write {new}"),
+                _ => format!("{step} invoke cas [{old},{new}]"),
+            }
+        };
+        let updates = Vec::from_iter((1..5).map(update)).join("; ");
+        let script = |value: u64| format!("0 write 0; {updates}; 0 read -> {value}");
+
+        let text = sentences("cas-register", script(VALUES));
+        let (_, offer) = text.split_once("could only be ").expect(&text);
+        let (offer, _) = offer.split_once('.').unwrap();
+        for value in 0..VALUES {
+            let is_accepted = judge("cas-register", script(value)).answer() == Answer::Valid;
+            assert_eq!(
+                offer.contains(&value.to_string()),
+                is_accepted,
+                "{}",
+                script(value)
+            );
+            offers += u64::from(is_accepted);
+        }
+    }
+    assert!(offers > 400, "{offers}");
 }
 
 #[test]

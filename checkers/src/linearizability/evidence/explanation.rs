@@ -21,6 +21,9 @@ const CULPRITS_MAX: usize = 3;
 /// Writes an operation with its argument and its result, as [`describe`] does.
 pub(crate) type Describe<'a> = &'a dyn Fn(&Operation) -> String;
 
+/// Says whether a read could have returned a value, if that is known.
+pub(crate) type CouldReturn<'a> = &'a dyn Fn(&Operation, &Value) -> Option<bool>;
+
 /// Returns the headline, the reason, the failed operations that would allow a linearization, and whether the core is
 /// minimal.
 pub(crate) fn sentences(
@@ -28,11 +31,12 @@ pub(crate) fn sentences(
     core: &Core,
     culprits: &[Operation],
     describe: Describe<'_>,
+    could_return: CouldReturn<'_>,
 ) -> Vec<String> {
     let story = CoreStory::new(history, core, culprits, describe);
     let mut sentences = vec![
         format!("not linearizable{}: {}", on(&core.key), story.headline()),
-        story.because() + &story.possible_values().unwrap_or_default(),
+        story.because() + &story.possible_values(could_return).unwrap_or_default(),
     ];
     sentences.extend(blame(culprits, describe));
     sentences.push(core.minimality());
@@ -241,9 +245,9 @@ impl<'a> CoreStory<'a> {
         })
     }
 
-    /// Lists the values that a register may have had during a wrong read: those of the updates that had begun, and that
-    /// no later one had replaced. Returns `None` if that adds nothing to the headline.
-    fn possible_values(&self) -> Option<String> {
+    /// Lists the values that a wrong read of a register could have returned. The candidates are those of the updates that
+    /// had begun, and that no later one had replaced. Returns `None` if that is unknown, or adds nothing to the headline.
+    fn possible_values(&self, could_return: CouldReturn<'_>) -> Option<String> {
         let (history, read) = (self.history, &self.last);
         let is_read =
             |it: &Operation| matches!(history.function(it.function), "read" | "r" | "get");
@@ -276,7 +280,14 @@ impl<'a> CoreStory<'a> {
             }
         }
 
-        let (last, others) = values.split_last()?;
+        let mut possible = Vec::new();
+        for value in values {
+            if could_return(read, &value)? {
+                possible.push(value);
+            }
+        }
+
+        let (last, others) = possible.split_last()?;
         match &*Vec::from_iter(others.iter().map(|it| short(it))).join(", ") {
             "" => (self.operations.len() == 1)
                 .then(|| format!(" The value could only be {}.", short(last))),

@@ -2,6 +2,7 @@
 //! explains it.
 
 pub(crate) mod aborted;
+pub(crate) mod alternatives;
 pub(crate) mod brute_force;
 mod counterexample;
 pub(crate) mod earliest_conflict;
