@@ -11,11 +11,13 @@ use crate::pages::load::{Span, spans};
 use crate::sentences::outcome_name;
 use crate::summary::faults::noun;
 
+const CLOCK_JUMP: &str = "clock bump";
+
 /// The faults that a trace records only as remarks: a label, and the prefixes of the remarks that begin and end one.
 const REMARKS: [(&str, &str, &str); 11] = [
     ("pause", "pause ", "resume "),
     ("clock rate", "run the clocks ", "reset the clocks"),
-    ("clock bump", "bump the clocks ", ""),
+    (CLOCK_JUMP, "bump the clocks ", ""),
     ("packet", "disturb packets", "stop disturbing packets"),
     (
         "late copies",
@@ -46,6 +48,36 @@ fn fault_of(step: StepKind<'_>) -> Option<(&'static str, bool)> {
     }
 }
 
+/// Returns the faults of a trace. One that is still active lasts until the end, but a jump of a clock has no length.
+fn spans_of(lines: &[TraceLine]) -> Vec<Span> {
+    let (mut now_ns, mut open) = (0, SortedMap::<&str, u64>::new());
+    let mut faults = Vec::new();
+    for line in lines {
+        let step = match line {
+            TraceLine::Step(step) => step,
+            TraceLine::Event(event) => {
+                // Steps have no times. A fault gets the time of the last event of a client before it.
+                now_ns = event.time_ns.unwrap_or(now_ns);
+                continue;
+            }
+            TraceLine::End(_) => break,
+        };
+
+        match fault_of(StepKind::parse(step)) {
+            Some((CLOCK_JUMP, _)) => faults.push((now_ns, now_ns, CLOCK_JUMP.to_owned())),
+            Some((name, true)) => _ = open.entry(name).or_insert(now_ns),
+            Some((name, false)) => {
+                faults.extend(open.remove(name).map(|it| (it, now_ns, name.to_owned())));
+            }
+            None => {}
+        }
+    }
+
+    let open = open.into_iter();
+    faults.extend(open.map(|(name, began_ns)| (began_ns, now_ns, name.to_owned())));
+    faults
+}
+
 /// A run, as it is drawn.
 pub struct RunPicture {
     operations: Vec<(u64, u64, Outcome)>,
@@ -56,33 +88,7 @@ pub struct RunPicture {
 impl RunPicture {
     /// Returns the run of a recorded trace. Returns `None` if nothing in it has a time.
     pub fn of_trace(trace: &Trace, history: &History) -> Option<Self> {
-        let (mut now_ns, mut open) = (0, SortedMap::<String, u64>::new());
-        let mut faults = Vec::new();
-        for line in &trace.lines {
-            let step = match line {
-                TraceLine::Step(step) => step,
-                TraceLine::Event(event) => {
-                    // Steps have no times. A fault gets the time of the last event of a client before it.
-                    now_ns = event.time_ns.unwrap_or(now_ns);
-                    continue;
-                }
-                TraceLine::End(_) => break,
-            };
-            if let Some((name, begins)) = fault_of(StepKind::parse(step)) {
-                if begins {
-                    open.entry(name.to_owned()).or_insert(now_ns);
-                } else {
-                    let began_ns = open.remove(name);
-                    faults.extend(began_ns.map(|began_ns| (began_ns, now_ns, name.to_owned())));
-                }
-            }
-        }
-
-        faults.extend(
-            open.into_iter()
-                .map(|(name, began_ns)| (began_ns, now_ns, name)),
-        );
-        Self::new(history, faults)
+        Self::new(history, spans_of(&trace.lines))
     }
 
     /// Returns a run of real processes, whose history contains its faults.
@@ -212,8 +218,36 @@ const STYLE: &str = "\
 #[cfg(test)]
 mod tests {
     use tribunal_engine::plan::nemesis::{Fault, PacketRates};
+    use tribunal_histories::{EventRecord, Kind, Process, Value};
 
     use super::*;
+
+    #[test]
+    fn a_jump_of_a_clock_has_no_length() {
+        let at = |time_ns| {
+            let event = EventRecord::new(
+                Process::Client(0),
+                Kind::Invoke,
+                "read",
+                Value::Nil,
+                Value::Nil,
+            );
+            TraceLine::Event(EventRecord {
+                time_ns: Some(time_ns),
+                ..event
+            })
+        };
+        let step = |text: &str| TraceLine::Step(text.to_owned());
+        let lines = [
+            at(5),
+            step("remark bump the clocks of n1 by +8000 us"),
+            step("remark pause n2"),
+            at(9),
+        ];
+
+        let expected = [(5, 5, CLOCK_JUMP.to_owned()), (5, 9, "pause".to_owned())];
+        assert_eq!(spans_of(&lines), expected);
+    }
 
     #[test]
     fn remarks_are_recognised_in_current_and_earlier_words() {
