@@ -110,6 +110,19 @@ fn runs_are_listed_opened_and_compared() {
     assert!(compared.contains(runs), "{compared}");
     let page = shown(&format!("http://{address}/"));
     assert_eq!(page.matches("<tr class=\"valid\">").count(), 2, "{page}");
+    assert!(
+        page.contains("tribunal simulate raft --seeds 3..9"),
+        "{page}"
+    );
+    for (filter, count) in [("valid+3..9", "1 of 2"), ("invalid", "No run matches.")] {
+        let page = shown(&format!("http://{address}/#filter={filter}"));
+        assert!(page.contains(&format!(">{count}</span>")), "{page}");
+    }
+
+    assert!(shown(&format!("http://{address}/latest")).contains("<b>VALID</b>"));
+    for path in ["/compare", "/missing"] {
+        assert!(get(path, address).contains("All runs"), "{path}");
+    }
     assert!(get("/", "evil.example").starts_with("HTTP/1.1 403"));
     server.kill().unwrap();
     server.wait().unwrap();
