@@ -480,6 +480,10 @@ for (const article of document.querySelectorAll("article")) {
   if (story && history) history.querySelector(".jump")?.click();
 }
 for (const button of document.querySelectorAll(".copy")) {
+  const label = button.textContent;
   button.onclick = () => navigator.clipboard.writeText(button.previousElementSibling.textContent)
-    .then(() => { button.textContent = "copied"; });
+    .then(() => {
+      button.textContent = "copied";
+      setTimeout(() => { button.textContent = label; }, 2000);
+    });
 }

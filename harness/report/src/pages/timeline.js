@@ -12,6 +12,7 @@
   const total = data.events.length / FIELDS;
   const field = (event, which) => data.events[event * FIELDS + which];
   const text = (event, which) => data.texts[field(event, which)];
+  const stepOf = (event) => event + data.first + 1;
   const key = new Set(data.key.map((index) => index - data.first));
   const failure = data.failure < 0 ? total - 1 : data.failure - data.first;
   const lowerTexts = data.texts.map((one) => one.toLowerCase());
@@ -30,7 +31,7 @@
   function filter() {
     const wanted = search.value.toLowerCase();
     const [isMatch, isLane] = [lowerTexts, data.lanes].map((all) => all.map((one) => one.toLowerCase().includes(wanted)));
-    const isFound = (event) =>
+    const isFound = (event) => String(stepOf(event)) === wanted ||
       isMatch[field(event, TEXT)] || isMatch[field(event, FATE)] || isLane[field(event, LANE)] || isLane[field(event, TO)];
     // Faults concern all nodes.
     const isAtNode = (event) => field(event, LANE) < 0 || nodes.has(field(event, LANE)) || nodes.has(field(event, TO));
@@ -54,6 +55,8 @@
     }
     count.textContent = `${found.toLocaleString("en")} of ${total.toLocaleString("en")} events`;
     for (const button of root.querySelectorAll("[data-view]")) button.setAttribute("aria-pressed", button.dataset.view === view);
+    for (const button of root.querySelectorAll("[data-node]")) button.setAttribute("aria-pressed", nodes.has(Number(button.dataset.node)));
+    for (const button of root.querySelectorAll("[data-group]")) button.setAttribute("aria-pressed", groups.has(button.dataset.group));
     drawStrip();
   }
 
@@ -95,7 +98,7 @@
       turning: data.turning.includes(event + data.first) };
     for (const name in marks) row.classList.toggle(name, Boolean(marks[name]));
 
-    add(row, "span", "number", (marks.failure ? "✗ " : "") + (event + data.first + 1));
+    add(row, "span", "number", (marks.failure ? "✗ " : "") + stepOf(event));
     add(row, "span", "time", (field(event, TIME) / 1e6).toFixed(6));
     const track = add(row, "span", "track");
     const lanes = [LANE, TO].map((which) => data.lanes[field(event, which)]).filter(Boolean);
@@ -111,7 +114,7 @@
     from = Math.max(0, Math.min(place - WINDOW / 2, rows.length - WINDOW));
     list.replaceChildren();
     for (let next = from; next < Math.min(rows.length, from + WINDOW); next++) drawRow(next);
-    if (rows.length === 0) add(list, "p", "none", "No event matches.");
+    if (rows.length === 0) add(list, "p", "none", view === "all" ? "No event matches." : "No event in this view matches. Try Everything.");
     else box.scrollTop = list.children[place - from].offsetTop - (offset ?? box.clientHeight / 2);
     drawSeen();
   }
@@ -161,11 +164,23 @@
     const row = rowAt(box.scrollTop + box.clientHeight / 2);
     draw(Number(row.dataset.place), row.offsetTop - box.scrollTop);
   });
+  // The arrows open one row after another. Enter unfolds the open row, or shows it in context.
   box.addEventListener("keydown", (event) => {
-    const place = { Home: 0, End: rows.length - 1 }[event.key];
+    if (event.target !== box || rows.length === 0) return;
+    const at = opened < 0 ? Number(rowAt(box.scrollTop + heading.offsetHeight).dataset.place) - 1 : placeOf(opened);
+    const place = { Home: 0, End: rows.length - 1, ArrowUp: at - 1, ArrowDown: at + 1, Enter: at }[event.key];
     if (place === undefined) return;
     event.preventDefault();
-    draw(place);
+
+    const next = Math.max(0, Math.min(place, rows.length - 1));
+    opened = rows[next];
+    if (event.key === "Enter") {
+      if (folded[next]) unfolded.add(opened);
+      else [view, search.value] = ["all", ""];
+      filter();
+    }
+    draw(placeOf(opened));
+    remember(event.key === "Enter" ? "pushState" : "replaceState");
   });
   strip.addEventListener("click", ({ clientX }) => {
     const { left, width } = strip.getBoundingClientRect();
@@ -181,14 +196,61 @@
     else opened = opened === event ? -1 : event;
     filter();
     draw(placeOf(event), offset);
+    remember("pushState");
   });
+
+  // The address holds what is selected, as in `#timeline=1&view=all&node=n2&step=40`. A page has a timeline for each failure.
+  const number = String(document.querySelectorAll(".timeline").length);
+  let isTyping = false;
+
+  function remember(method) {
+    const fields = new URLSearchParams({ timeline: number, view });
+    for (const node of nodes) fields.append("node", data.lanes[node]);
+    for (const group of groups) fields.append("kind", group);
+    if (search.value) fields.set("search", search.value);
+    if (!folds.checked) fields.set("fold", "no");
+    if (opened >= 0) fields.set("step", stepOf(opened));
+
+    const address = new URL(location);
+    address.hash = fields;
+    if (address.href !== location.href) history[method](null, "", address);
+    isTyping = false;
+  }
+
+  function restore() {
+    const all = new URLSearchParams(location.hash.slice(1)), isNamed = all.get("timeline") === number;
+    const fields = isNamed ? all : new URLSearchParams();
+    view = ["causes", "all"].find((name) => name === fields.get("view")) ?? (key.size ? "key" : "all");
+    search.value = fields.get("search") ?? "";
+    folds.checked = !fields.has("fold");
+    nodes.clear();
+    groups.clear();
+    for (const name of fields.getAll("node")) if (data.lanes.includes(name)) nodes.add(data.lanes.indexOf(name));
+    for (const group of fields.getAll("kind")) groups.add(group);
+
+    const event = Number(fields.get("step")) - stepOf(0);
+    opened = Number.isInteger(event) && event >= 0 && event < total ? event : -1;
+    show(focus());
+    if (opened >= 0 && !rows.includes(opened) && folded[placeOf(opened) - 1]) {
+      unfolded.add(rows[placeOf(opened) - 1]);
+      filter();
+    }
+    if (opened >= 0) draw(placeOf(opened));
+    if (isNamed) root.scrollIntoView({ block: "nearest" });
+    isTyping = false;
+  }
 
   const focus = () => opened < 0 ? failure : opened;
   search.addEventListener("input", () => {
     view = "all";
     show(search.value ? 0 : focus());
+    remember(isTyping ? "replaceState" : "pushState");
+    isTyping = true;
   });
-  folds.addEventListener("change", () => show(focus()));
+  folds.addEventListener("change", () => {
+    show(focus());
+    remember("pushState");
+  });
   for (const button of root.querySelectorAll(".tools button")) {
     button.addEventListener("click", () => {
       const { view: chosen, node, group } = button.dataset;
@@ -197,9 +259,9 @@
       } else {
         const [set, item] = group ? [groups, group] : [nodes, Number(node)];
         if (!set.delete(item)) set.add(item);
-        button.setAttribute("aria-pressed", set.has(item));
       }
       show(focus());
+      remember("pushState");
     });
   }
 
@@ -213,6 +275,6 @@
   names.firstChild.title = "clients";
   add(heading, "span", "place", "where");
   add(heading, "span", "text", "what happened");
-  if (key.size === 0) view = "all";
-  show(failure);
+  addEventListener("popstate", restore);
+  restore();
 })(document.currentScript.parentElement);

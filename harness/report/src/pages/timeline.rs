@@ -69,7 +69,7 @@ pub fn part(timeline: &Timeline, key: &[usize]) -> Html {
                 span.count aria-live="polite" {}
             }
             svg.strip preserveAspectRatio="none" aria-hidden="true" {}
-            div.events tabindex="0" role="group" aria-label="events, from first to last" {
+            div.events tabindex="0" role="group" aria-label="events, from first to last; the arrow keys open them" {
                 div.heading {}
                 div.rows {}
             }

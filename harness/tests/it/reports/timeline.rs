@@ -102,6 +102,43 @@ fn a_hundred_thousand_events_can_be_searched_and_filtered() {
     assert!(told.contains(EXPECTED), "{told}");
 }
 
+/// Opens an address, moves on by keyboard and by a filter, and goes back.
+const ADDRESSES: &str = r#"
+const one = (query) => document.querySelector(query);
+const notes = [];
+const note = () => notes.push(`${location.hash.replaceAll("&", " ")}: ${one(".count").textContent}, ${one(".row.open .number").textContent}`);
+
+note();
+one(".events").dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowDown" }));
+note();
+one("[data-group=log]").click();
+note();
+addEventListener("popstate", () => {
+  note();
+  document.body.appendChild(document.createElement("pre")).textContent = notes.join("\n");
+});
+history.back();
+"#;
+
+#[needs(chromium)]
+#[test]
+fn what_is_selected_has_an_address() {
+    let script = format!("<script>{{{ADDRESSES}}}</script></body>");
+    let place = Place::with("page.html", page_with(400).replace("</body>", &script));
+    let path = place.path().join("page.html");
+
+    let address = "#timeline=1&view=all&node=n3&step=101";
+    let shown = shown_in(false, &format!("file://{}{address}", path.display()));
+
+    let expected = "\
+#timeline=1 view=all node=n3 step=101: 5 of 400 events, 101
+#timeline=1 view=all node=n3 step=201: 5 of 400 events, ✗ 201
+#timeline=1 view=all node=n3 kind=log step=201: 4 of 400 events, ✗ 201
+#timeline=1 view=all node=n3 step=201: 5 of 400 events, ✗ 201";
+    let (_, told) = shown.rsplit_once("<pre>").expect("the script ran");
+    assert!(told.starts_with(expected), "{told}");
+}
+
 #[needs(chromium, npm)]
 #[test]
 fn a_timeline_is_accessible() {
