@@ -73,24 +73,46 @@ fn of_several_objects_the_one_is_shown_that_fails_first() {
 fn cores_of_long_histories() {
     let model = CrossCheck::new(CheckRequest::new("cas-register"));
     let mut invalid = 0;
-    for seed in 0..30 {
+    for seed in 0..40 {
+        // In the longer ones, an order is first looked for without the oldest operations.
+        let (operations, correct_reads) = if seed < 30 { (300, 20) } else { (1500, 300) };
         let synthesis = Synthesis {
             unique: false,
             concurrency: 2 + u32::try_from(seed % 3).unwrap(),
             crashed: seed % 4,
             seed,
-            ..Synthesis::new(SyntheticModel::named("cas-register").unwrap(), 300)
+            ..Synthesis::new(SyntheticModel::named("cas-register").unwrap(), operations)
         };
         let mut records: Vec<_> = synthesis.events().collect();
         let is_read =
             |event: &&mut EventRecord| &*event.function == "read" && event.kind == Kind::Ok;
         let mut reads = records.iter_mut().filter(is_read);
-        let wrong = reads.nth(usize::try_from(seed).unwrap() + 20).unwrap();
+        let wrong = reads
+            .nth(usize::try_from(seed).unwrap() + correct_reads)
+            .unwrap();
         wrong.value = Value::Int((wrong.value.as_int().unwrap_or(0) + 2) % 5);
         let history = History::from_records(records, BuildOptions::default()).unwrap();
         invalid += u32::from(model.verdict(&history).answer() == Answer::Invalid);
     }
     assert!(invalid > 10, "{invalid}");
+}
+
+/// Each version depends on all earlier writes, so the searches for a small core reach their limit.
+#[test]
+fn a_core_that_cannot_be_reduced_costs_few_searches() {
+    const OPERATIONS: u64 = 50_000;
+    let synthesis = Synthesis {
+        unique: true,
+        invalid: Some(Invalid::Late),
+        ..Synthesis::new(SyntheticModel::named("log").unwrap(), OPERATIONS)
+    };
+
+    let verdict =
+        check_history(&synthesis.history(), &CheckRequest::new("log"), &|| false).unwrap();
+
+    let states = verdict.statistics.states;
+    assert!(states < 120 * OPERATIONS, "{states}");
+    assert!(!core_of(verdict).minimal);
 }
 
 #[test]

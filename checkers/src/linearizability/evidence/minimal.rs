@@ -29,6 +29,9 @@ const WORK_PER_EVENT: u64 = 25;
 /// The most work of all searches together, in units of that limit. The passes of the bounds get as much again.
 const SEARCHES_MAX: u64 = 12;
 
+/// In a long history, a search that reaches its limit counts this many times. The next ones mostly reach it too.
+const GIVEN_UP_WEIGHT: u64 = 6;
+
 /// How many of the last calls are tried first, on their own.
 const WINDOW_FIRST: usize = 64;
 
@@ -121,8 +124,14 @@ impl<'a> Minimizer<'a> {
         }
         let found = search(self.model, calls, self.limits, self.work_max, self.stop);
         self.states += found.states;
-        self.searches_left = self.searches_left.saturating_sub(found.work);
-        Some(found.outcome).filter(|outcome| !matches!(outcome, Outcome::GivenUp { .. }))
+
+        let has_given_up = matches!(found.outcome, Outcome::GivenUp { .. });
+        let mut work = found.work;
+        if has_given_up {
+            work += (GIVEN_UP_WEIGHT - 1) * work.saturating_sub(WORK);
+        }
+        self.searches_left = self.searches_left.saturating_sub(work);
+        (!has_given_up).then_some(found.outcome)
     }
 
     /// Returns the earliest prefix without a legal order, given the return at which the search found none.
@@ -336,6 +345,9 @@ impl<'a> Minimizer<'a> {
         } else if self.window(calls, WINDOW_FIRST).is_some() {
             return true;
         }
+        if self.has_order_near_end(calls) {
+            return false;
+        }
 
         let outcome = self.search(search, calls.clone());
         if outcome.is_none() {
@@ -345,6 +357,21 @@ impl<'a> Minimizer<'a> {
             }
         }
         matches!(outcome, Some(Outcome::Stuck(_)))
+    }
+
+    /// Looks for an order without the free calls that began long before the first required one. They need not take
+    /// effect, so that is an order of all calls.
+    fn has_order_near_end(&mut self, calls: &Calls<AnyOp>) -> bool {
+        let list = calls.as_slice();
+        let free = list.iter().take_while(|call| !call.required).count();
+        let (omitted, recent) = list.split_at(free.saturating_sub(WINDOW_FIRST));
+
+        // If it finds none, all calls are searched, so it must cost little in comparison.
+        omitted.len() > 4 * recent.len()
+            && matches!(
+                self.search(search, calls.with(recent.to_vec())),
+                Some(Outcome::Order(_))
+            )
     }
 }
 
