@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 pub static COMMIT: OnceLock<&'static str> = OnceLock::new();
 
 /// Returns `tribunal 0.1.0, commit 412efe56aa01`.
+#[cfg(feature = "html")]
 pub(crate) fn name() -> String {
     let commit = COMMIT.get().map(|it| format!(", commit {it}"));
     format!(

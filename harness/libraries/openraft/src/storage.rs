@@ -25,6 +25,10 @@ pub(crate) struct Store {
     pub(crate) life: u64,
 }
 
+#[expect(
+    clippy::result_large_err,
+    reason = "openraft's traits return this error"
+)]
 impl Store {
     /// Writes something, and waits until it is on disk.
     async fn write(
