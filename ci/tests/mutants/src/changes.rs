@@ -133,7 +133,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
         let of = item
             .trait_
             .as_ref()
-            .and_then(|(_, path, _)| path.segments.last());
+            .and_then(|(path, _)| path.segments.last());
         let is_text = of.is_some_and(|of| {
             ["Display", "Debug", "FromStr", "Serialize", "Hash"].contains(&&*of.ident.to_string())
         });
@@ -206,8 +206,8 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_arm(&mut self, arm: &'ast syn::Arm) {
-        if let Some((_, guard)) = &arm.guard {
-            self.condition(guard);
+        if let syn::Pat::Guard(guarded) = &arm.pat {
+            self.condition(&guarded.guard);
         }
         self.visit_expr(&arm.body);
     }
