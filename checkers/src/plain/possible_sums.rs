@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-/// How many possible sums are listed. If there are more, only their limits are checked.
+/// The most possible sums that are listed. If there are more, only their limits are checked.
 const SUMS_MAX: usize = 1 << 20;
 
-/// Why a counter with more sums than that has no verdict.
+/// The reason why a counter with more sums has no verdict.
 pub(super) const TOO_MANY_SUMS: &str = "the indeterminate additions have too many possible sums";
 
 /// The possible values of a counter.
