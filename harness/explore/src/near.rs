@@ -1,4 +1,6 @@
 //! `--near`: finds the shortest trace that leads to a known failure.
+//!
+//! It begins with the trace's own messages, allows more step by step, and reports the widest scope that it has completed.
 
 use std::path::{Path, PathBuf};
 

@@ -43,7 +43,7 @@ pub(crate) struct EventsTable {
     /// Properties that some run must exercise, such as `log-matching`.
     #[serde(default)]
     require: Vec<Text>,
-    /// Turns log lines into events. The named groups of `match`, and the other keys, are the event's fields.
+    /// Turns log lines into events. The named captures of `match`, and the other keys, are the event's fields.
     #[serde(default)]
     pattern: Vec<Spanned<Map<String, serde_json::Value>>>,
 }

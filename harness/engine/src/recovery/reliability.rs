@@ -2,6 +2,9 @@
 //!
 //! For example, 20 of 20 reads succeed in a fresh copy. After its restart, n1 serves one read, which shows that it is up.
 //! But the next one fails, so n1 gets 20 in each round, until all succeed in one. They never do, which is a symptom.
+//!
+//! An operation that fails at random in less than about a quarter of its attempts passes. One that fails at least once in
+//! every 20 is a symptom in virtual time. Without `--time-limit`, only some seeds test that.
 
 use tribunal_histories::{NodeId, NodeSet};
 

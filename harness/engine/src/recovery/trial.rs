@@ -1,4 +1,7 @@
 //! Tries one outage, in a fresh copy or after the faults of a run.
+//!
+//! An outage is survived if each kind of update that cannot be refused succeeds on some key. A fresh copy has 60 s for
+//! that, and must then keep serving under load for 5 s.
 
 use tribunal_histories::{Kind, NodeSet};
 

@@ -3,6 +3,9 @@
 //! For example, a server calls `io_uring_setup`, and gets `ENOSYS` as on an older kernel. If it then uses threads, the
 //! refusal is only recorded. If it exits with an error, the failure is ours, and the world ends with the call's name.
 //! But if the server has worked without the call, and fails after a restart, the failure is its own.
+//!
+//! A refusal explains a failure only within 200 calls, or at any time if the call is unknown. It no longer does once the
+//! process handles `SIGTERM` or `SIGINT`.
 
 use std::collections::BTreeMap;
 use std::fs;

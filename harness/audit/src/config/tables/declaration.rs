@@ -14,8 +14,8 @@ pub(crate) struct DeclarationTable {
     /// With `true`, `fail` is an answer to a final operation. With `false`, a system that only refuses it after the
     /// faults hangs, even if a copy without faults refuses it too. Default: `true` for a compare-and-set.
     refusable: Option<bool>,
-    /// Whether a call may be made again with the same key and value: to retry a final operation, or as a probe after a
-    /// program's list has ended.
+    /// Whether a call may be made again with the same key and value: to retry a final operation, or to test the recovery
+    /// after a program's list has ended.
     repeatable: Option<bool>,
     /// A reply of another shape ends the run and prevents a pass. A `number` is an integer. With `nothing`, the history
     /// repeats the argument. Default: not checked.

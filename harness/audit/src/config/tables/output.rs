@@ -24,7 +24,7 @@ pub(crate) struct OutputTable {
     never: BTreeMap<String, Text>,
     /// A line matches in at least one run. The search steers towards it.
     sometimes: BTreeMap<String, Text>,
-    /// Within a run, all lines with the same group `key` have the same group `value`. Some line must match.
+    /// Within a run, all lines with the same capture `key` have the same capture `value`. Some line must match.
     agree: BTreeMap<String, Text>,
     /// Each acknowledged operation has a line with its key.
     at_least_once: BTreeMap<Text, AtLeastOnceTable>,
@@ -45,7 +45,7 @@ pub(crate) struct OutputTable {
 struct AtLeastOnceTable {
     /// The name of the operation.
     operation: Text,
-    /// A regular expression with a group `key`.
+    /// A regular expression with a capture `key`.
     #[serde(rename = "match")]
     pattern: Text,
     /// The part of the operation that is the key: `value`, `key`, `result`, or a path such as `result.id`. Default:
@@ -58,7 +58,7 @@ struct AtLeastOnceTable {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct ExclusiveTable {
-    /// A regular expression for the line with which a node takes the group `key`.
+    /// A regular expression for the line with which a node takes the capture `key`.
     begin: Text,
     /// A regular expression for the line with which it releases it. Default: the end of its process.
     end: Option<Text>,

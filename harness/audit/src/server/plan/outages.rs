@@ -1,4 +1,7 @@
 //! The outages with which recovery is examined. They use only the audit's own kinds of faults, within its limits.
+//!
+//! An outage is a pause, a partition or a kill: the first that the audit's faults include. It takes away each single node,
+//! and then each largest minority, of the nodes that run the same program. Of more than seven, only neighbours go together.
 
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::{Capability, Family};

@@ -4,6 +4,8 @@
 //! passes. So further runs let the nodes swap roles, draw other random numbers, stretch the time, and
 //! replace the operations by the usual workload. If the program has become slower, the script is also
 //! [fitted](super::pace) to it.
+//!
+//! One run prolongs the longest outage to 150 s, within `last_ms`, so that a longer timeout does not count as a fix.
 
 mod variants;
 

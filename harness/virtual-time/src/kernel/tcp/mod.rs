@@ -6,6 +6,12 @@
 //!
 //! A [`Connection`] is one end's state machine. An [`Endpoint`] ties it to its socket, its listener and the
 //! [network](wire). `tests/tcp` compares all of this with recordings of Linux.
+//!
+//! Besides those in the manual, these differences from Linux remain:
+//! - A read that asks for less than `SO_RCVLOWAT` returns when it has that, and `splice` ignores the mark.
+//! - Another blocking `connect` after a timeout gives `EINPROGRESS` instead of `EALREADY`.
+//! - A new connection between the same two ports leaves a half-open one alone, instead of resetting it.
+//! - Only `connect` fails with `EHOSTUNREACH`. On Linux, that also replaces `ETIMEDOUT` once the link address is forgotten.
 
 mod calls;
 mod connection;

@@ -1,4 +1,7 @@
 //! Decides how long a run waits after its faults, and when it need not wait at all.
+//!
+//! Unless the subject sets `recovery_ms`, a thread that has slept through half of the wait extends it until it wakes up, to
+//! at most four times as long. A follower in a busy loop gets less time, unless the subject states any such limit.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
