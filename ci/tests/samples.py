@@ -4,13 +4,15 @@
 usage: ci/tests/samples.py [--write] TRIBUNAL [PAGE...]
 
 Each page gets an empty folder with a link to `harness/`. A block with a name after its language, such as
-```toml subject.toml, is written to that file first. If the name is a path in the repository, the block must instead be
-a part of that file. A command begins with `$ `, and its sample is its standard output, or its standard error if there
-is no other. In a sample, `…` stands for any text, and alone on a line for any number of lines.
+```toml subject.toml, is written to that file first. If the name is a path, the block must instead be a part of that
+file: ./store.py is one that an earlier command of the page has written, and any other path is in the repository. A
+command begins with `$ `, and its sample is its standard output, or its standard error if there is no other. In a
+sample, `…` stands for any text, and alone on a line for any number of lines.
 
-The details of an audit depend on the machine's programs. So a ```console varies block shows whole reports from one
-machine, and only their verdicts are compared. To save time, its audits do not shrink, unless the page has a
-`tribunal.toml`. `--write` shrinks and refreshes these reports, and replaces each other wrong sample that has no `…`.
+The details of an audit depend on the machine's programs. So a ```console varies block shows reports from one machine,
+and only their verdicts are compared. To save time, its audits do not shrink, unless the page has a `tribunal.toml`.
+`--write` shrinks, and replaces each such sample that differs by the whole report; cut that to fewer than ten events
+again. It also replaces each other wrong sample that has no `…`.
 """
 
 import os
@@ -61,7 +63,8 @@ def check_console(text: str, varies: bool, write: bool, folder: str) -> tuple[st
         keeps_verdict = not VERDICT.match(sample) or verdict(sample) == verdict(output)
         if write and keeps_verdict and (varies or (not is_right and "…" not in sample)):
             portable = FOLDER_TIME.sub("TIME", output.replace(f"{folder}/", ""))
-            sample = "".join(line.rstrip() + "\n" for line in portable.splitlines())
+            if not matches(sample, portable):
+                sample = "".join(line.rstrip() + "\n" for line in portable.splitlines())
         elif not is_right:
             errors.append(f"`{command}` printed\n{output}instead of\n{sample}")
         refreshed += f"$ {command}\n{sample}"
@@ -81,7 +84,8 @@ def check(page: Path, write: bool) -> tuple[int, list[str]]:
                 commands += len(re.findall(r"^\$ ", text, flags=re.MULTILINE))
                 errors += wrong
             elif "/" in name:
-                if text not in (ROOT / name).read_text(encoding="utf-8"):
+                file = Path(folder if name.startswith("./") else ROOT, name)
+                if not file.is_file() or text not in file.read_text(encoding="utf-8"):
                     errors.append(f"the block is not a part of {name}")
             elif name:
                 Path(folder, name).write_text(text, encoding="utf-8")
