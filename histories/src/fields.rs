@@ -38,7 +38,7 @@ pub enum BadField {
 }
 
 /// The name of the process of all operations that do not name one.
-pub(crate) const UNSAID: &str = "(not said)";
+pub(crate) const UNSAID: &str = "(unnamed)";
 
 /// The fields of an event, by their usual names.
 #[derive(Debug, Default)]
@@ -375,7 +375,7 @@ mod tests {
             ),
             (
                 r#"{"index":2,"type":"ok","value":[["append",5,1]]}"#,
-                r#"{"process":"(not said)","type":"ok","f":"txn","value":[["append",5,1]]}"#,
+                r#"{"process":"(unnamed)","type":"ok","f":"txn","value":[["append",5,1]]}"#,
             ),
         ] {
             assert_eq!(expected(line), expected(same), "{line}");
@@ -409,6 +409,6 @@ mod tests {
         );
         assert_eq!(history(&[invoke, ok, invoke, ok]).unwrap().len(), 4);
         let both = history(&[invoke, invoke]).unwrap_err().to_string();
-        assert!(both.contains("client (not said) invokes"), "{both}");
+        assert!(both.contains("client (unnamed) invokes"), "{both}");
     }
 }

@@ -184,16 +184,15 @@ fn fork(reads: &mut [ReadValues]) -> Result<Option<Verdict>, String> {
 /// Returns the verdict for two reads, of which the one that saw at least as much has missed something that the other
 /// saw.
 fn forked(less: &ReadValues, more: &ReadValues, missed: &Value) -> Verdict {
-    let (one, other) = (less.read.process, more.read.process);
     let seen = more
         .values
         .keys()
         .find(|key| !less.values.contains_key(key));
     let seen = seen.unwrap_or(missed);
     let sentences = vec![
-        format!("long fork: clients {one} and {other} saw two writes in opposite orders"),
+        "long fork: two reads saw two writes in opposite orders".to_owned(),
         format!(
-            "Client {one} saw the write to key {missed} but not the one to key {seen}. Client {other} saw the write \
+            "One read saw the write to key {missed} but not the one to key {seen}. The other saw the write \
              to key {seen} but not the one to key {missed}. So neither write can have come first."
         ),
     ];

@@ -11,7 +11,7 @@ fn stale_read() {
     insta::assert_snapshot!(sentences("register", script), @"
     not linearizable: client 1's read returned 1 after client 0's write 2 had overwritten it
     Client 0's write 2 finished before client 1's read → 1 began, and no linearization respects that order.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     ");
     let Counterexample::Core(core) = counterexample("register", script) else {
         panic!("a search found it");
@@ -27,13 +27,13 @@ fn values_from_nowhere_and_from_the_future() {
     insta::assert_snapshot!(sentences("register", nowhere), @"
     not linearizable: client 1's read returned 5, which no earlier operation can have produced
     No linearization includes this operation. The value could only be 1.
-    This operation alone is a counterexample.
+    A minimal counterexample has one operation.
     ");
     let future = nowhere.to_owned() + "; 0 write 5";
     insta::assert_snapshot!(sentences("register", &future), @"
     not linearizable: client 1's read returned 5 before client 0's write 5 began
     No linearization includes this operation. The value could only be 1.
-    This operation alone is a counterexample.
+    A minimal counterexample has one operation.
     ");
 }
 
@@ -86,7 +86,7 @@ fn missed_write() {
     insta::assert_snapshot!(sentences("register 0", script), @r#"
     not linearizable (key "x"): client 1's read returned 0 after client 0's write 1 had completed
     Client 0's write 1 finished before client 1's read → 0 began, and no linearization respects that order.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     "#);
 }
 
@@ -96,7 +96,7 @@ fn reads_that_go_back() {
     insta::assert_snapshot!(sentences("register 0", script), @"
     not linearizable: client 2's read returned 0 after client 1's read returned 1
     Client 1's read → 1 finished before client 2's read → 0 began, and no linearization respects that order.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     ");
 }
 
@@ -106,7 +106,7 @@ fn two_cas_from_one_value() {
     insta::assert_snapshot!(sentences("cas-register 0", script), @"
     not linearizable: client 0's cas [0 1] and client 1's cas [0 2] both found 0
     Client 0's cas [0 1] and client 1's cas [0 2] are concurrent, but no order of them explains both.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     ");
 }
 
@@ -127,7 +127,7 @@ fn lock_held_by_two() {
     insta::assert_snapshot!(sentences("mutex", script), @"
     not linearizable: client 0's acquire and client 1's acquire cannot both have succeeded
     Client 0's acquire and client 1's acquire are concurrent, but no order of them explains both.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     ");
 }
 
@@ -137,7 +137,7 @@ fn forked_list() {
     insta::assert_snapshot!(sentences("list-append", script), @"
     not linearizable: client 3's read returned [2 1] after client 2's read returned [1 2]
     Client 2's read → [1 2] finished before client 3's read → [2 1] began, and no linearization respects that order.
-    These 2 operations are a minimal counterexample.
+    A minimal counterexample has 2 operations.
     ");
 }
 
@@ -191,7 +191,7 @@ fn many_failed_operations_are_counted_and_stay_out_of_the_headline() {
     not linearizable: client 1's read returned 12, which no earlier operation can have produced
     No linearization includes this operation.
     Client 0's add 1, client 0's add 1, client 0's add 1 and 9 other operations ended in `fail`. Had they taken effect, a linearization would exist.
-    This operation alone is a counterexample.
+    A minimal counterexample has one operation.
     ");
 }
 

@@ -97,7 +97,7 @@ fn served(
         return Err(INFO.broken(format!(
             "{node}, leading term {term}, answered a read at index {index}, but {} had been committed before the read \
              arrived",
-            context.committed.describe(committed).trim_end_matches(','),
+            context.committed.describe(committed),
         )));
     }
 

@@ -47,10 +47,10 @@ impl Core {
     /// Says whether the core is minimal. This is the last sentence of its verdict.
     pub fn minimality(&self) -> String {
         match (self.operations.len(), self.minimal) {
-            (1, _) => "This operation alone is a counterexample.".to_owned(),
-            (count, true) => format!("These {count} operations are a minimal counterexample."),
+            (1, _) => "A minimal counterexample has one operation.".to_owned(),
+            (count, true) => format!("A minimal counterexample has {count} operations."),
             (count, false) => format!(
-                "These {count} operations are a counterexample; the search for a smaller one reached its limit."
+                "A counterexample has {count} operations; the search for a smaller one reached its limit."
             ),
         }
     }
