@@ -19,7 +19,7 @@ use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::summary::reason;
-use tribunal_report::{Report, escape};
+use tribunal_report::{NEXT, Report, escape};
 use tribunal_session::files::outputs;
 use tribunal_session::outcome::{Outcome, StoredFailure, Totals};
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
@@ -480,10 +480,13 @@ impl Merged {
                     resubmit(&self.missing, directory),
                 )
             };
-            report.add_link("next", format!("{program} campaign run {place} {flag}"));
+            report.add_link(NEXT, format!("{program} campaign run {place} {flag}"));
             report.add_link("or", slurm);
         } else if self.shards > 1 && self.shown.values().any(|shown| !shown.is_empty()) {
             report.add_fact("saturation", self.saturation());
+        }
+        if report.status.answer() == Answer::Valid {
+            report.add_fact(NEXT, "plan a campaign with later seeds or larger bounds");
         }
         report
     }

@@ -19,6 +19,7 @@
 
 mod answers;
 mod checked;
+pub mod coverage;
 pub mod files;
 mod follow;
 mod guarded;

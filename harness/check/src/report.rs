@@ -5,14 +5,16 @@ use std::path::Path;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Verdict, Violation};
 use tribunal_engine::conclude::Findings;
 use tribunal_engine::conclude::verdict::Status;
+use tribunal_engine::run::coverage::Operations;
 use tribunal_engine::util::quantity::{counted, grouped, size};
 use tribunal_histories::{History, Kind, Process, Value};
 use tribunal_report::exit::Exit;
 use tribunal_report::explanation::Explanation;
-use tribunal_report::pages::picture::outcomes;
+use tribunal_report::summary::outcomes_in_words;
 use tribunal_report::{Fact, Report, sentences};
 
 use super::checked::{CheckStopped, Checked};
+use super::coverage;
 use super::follow::Followed;
 use super::options::Options;
 use super::outcome::Outcome;
@@ -59,6 +61,9 @@ fn of_checked<'a>(
         let headline = sentences::headline(verdict).to_owned();
         let mut report = Report::new(name, status_of(verdict), headline);
         report.notes.push(format!("{name} · {operations}"));
+        if verdict.answer() == Answer::Valid {
+            report.facts = coverage::facts(&loaded.history, &verdict.checker);
+        }
         report
     };
 
@@ -161,7 +166,8 @@ fn statistics(checked: &Checked) -> Vec<Fact> {
         0 => counted(1, "object"),
         keys => counted(keys, "key"),
     };
-    let (outcomes, concurrency) = (outcomes(history.operations), history.concurrency_max);
+    let outcomes = outcomes_in_words(Operations::of(&checked.loaded.history));
+    let concurrency = history.concurrency_max;
     let mut facts = vec![
         Fact::new("model", &verdict.checker),
         Fact::new(

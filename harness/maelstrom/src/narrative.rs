@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::run::events::{DOWN, Story, StoryStep};
+use tribunal_engine::run::events::{DOWN, NOT_STARTED, Story, StoryStep};
 use tribunal_histories::{EventRecord, Kind, Process, Trace, TraceLine, Value};
 
 use super::members::Members;
@@ -16,7 +16,7 @@ const NAME_COLUMNS: usize = 4_000;
 pub(super) fn story(trace: &Trace, members: Members, sent: &BTreeMap<MessageKey, usize>) -> Story {
     let names = members.all().map(|node| node.to_string());
     let mut story = Story::of_nodes(names.collect());
-    let mut states = vec![DOWN.to_owned(); members.count];
+    let mut states = vec![NOT_STARTED.to_owned(); members.count];
     for line in &trace.lines {
         match line {
             TraceLine::Step(name) => {

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::investigate::finding::{Finding, Replay, Shrinking, SmallerRun};
+use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
+use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::level::STALE_READ;
 use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
@@ -46,6 +48,12 @@ pub struct Explanation<'a> {
     pub more_links: Vec<Fact>,
     /// The files of the failure, relative to the page of the report.
     pub files: Vec<String>,
+    /// The number of operations in the stored history, if that is not the one that is explained.
+    pub operations_before_shrinking: Option<usize>,
+    /// True if shrinking has changed the history.
+    pub is_shrunk: bool,
+    /// For a failure of recovery, what a fresh copy of the system does.
+    pub fresh_copies: Vec<String>,
     /// What clients saw.
     pub history: &'a History,
     /// False if the history is too large to be drawn unasked.
@@ -88,7 +96,10 @@ impl<'a> Explanation<'a> {
     /// Explains a run that was shrunk, and so may lack the reads after the wrong one.
     pub fn of_shrunk(history: &'a History, verdict: &'a Verdict) -> Self {
         let anomaly = Anomaly::of(history, verdict).map(Anomaly::without_later_reads);
-        Self::with_anomaly(history, verdict, None, anomaly.as_ref())
+        Self {
+            is_shrunk: true,
+            ..Self::with_anomaly(history, verdict, None, anomaly.as_ref())
+        }
     }
 
     fn with_anomaly(
@@ -116,6 +127,9 @@ impl<'a> Explanation<'a> {
             links: Vec::new(),
             more_links: Vec::new(),
             files: Vec::new(),
+            operations_before_shrinking: None,
+            is_shrunk: false,
+            fresh_copies: Vec::new(),
             is_history_drawn: true,
             needs_no_fault: false,
             history,
@@ -149,6 +163,7 @@ impl<'a> Explanation<'a> {
             } else {
                 "not convergent"
             };
+            explanation.summary.headline.violated = violated.to_owned();
             explanation.context = vec![violated.to_owned()];
         } else if explanation.context.is_empty() {
             explanation
@@ -171,6 +186,8 @@ impl<'a> Explanation<'a> {
         explanation
             .reasons
             .extend(finding.shrinking.as_ref().map(shrunk));
+        explanation.details.extend(added_operations(finding));
+        explanation.is_shrunk = finding.history.len() != finding.run.history.len();
         explanation
             .details
             .extend(finding.smaller.as_ref().map(smaller));
@@ -255,6 +272,17 @@ impl<'a> Explanation<'a> {
     pub fn sql(&self) -> Vec<String> {
         let statements = self.timeline.iter().flat_map(|it| &it.0.statements);
         statements.map(ToString::to_string).collect()
+    }
+
+    /// Returns whether the system has stopped making progress.
+    pub fn is_stall(&self) -> bool {
+        decisive(self.verdict).checker == LIVENESS
+    }
+
+    /// Tells a failure of recovery what a fresh copy does.
+    pub fn compare_with(&mut self, evidence: &Evidence) {
+        let copies = evidence.fresh_copies.iter().filter(|_| self.is_stall());
+        self.fresh_copies = copies.map(|it| it.text.clone()).collect();
     }
 
     /// Returns the context on one line.
@@ -372,6 +400,19 @@ fn shrunk(shrinking: &Shrinking) -> String {
         "shrinking stopped early"
     };
     format!("Shrunk from {size}; {end}.")
+}
+
+/// Says why a shrunk run has more operations than shrinking has left.
+fn added_operations(finding: &Finding) -> Option<String> {
+    let left = finding.shrinking.as_ref().filter(|it| it.run.is_some())?.to;
+    let all = finding.history.invocations().count();
+    (all > left).then(|| {
+        format!(
+            "The shrunk run has {}, because the test adds {} of its own, such as final reads.",
+            counted(all as u64, "operation"),
+            grouped((all - left) as u64)
+        )
+    })
 }
 
 fn smaller(run: &SmallerRun) -> String {

@@ -27,7 +27,7 @@ use tribunal_histories::{Format, History, Trace, file};
 use crate::directory::{kept, latest, refuse_newer, write_report, write_report_json, write_text};
 use crate::exit::{Exit, Failure};
 use crate::explanation::{Explanation, replay_command};
-use crate::pages::{html, picture};
+use crate::pages::html;
 use crate::report::{Fact, Report};
 use crate::terminal::{self, Detail};
 use crate::{json, junit, markdown};
@@ -139,6 +139,8 @@ impl RunFolder {
     ) {
         let folder = self.failure_path(&failure.id);
         kept(failure_files(&folder, failure, history, trace));
+        let original = history.filter(|it| it.len() != failure.history.len());
+        failure.operations_before_shrinking = original.map(|it| it.invocations().count());
 
         let names = [
             "failure.svg",
@@ -205,7 +207,8 @@ impl RunFolder {
             .into_iter()
             .chain(arguments)
             .collect();
-        report.command = Some(command.join(" "));
+        // A page would escape a secret before it is hidden there.
+        report.command = Some(secrets::hide(&command.join(" ")).into_owned());
 
         let summary = format!(
             "{}\n<sub>{}</sub>\n",
@@ -390,9 +393,7 @@ fn failure_files(
         &(terminal::plain_failure(failure, Detail::Verbose) + "\n"),
     )?;
     write("failure.svg", &html::svg(failure))?;
-    html::judged_history(failure).map_or(Ok(()), |history| {
-        write("history.html", &picture::page(&history))
-    })
+    html::history_page(failure).map_or(Ok(()), |page| write("history.html", &page))
 }
 
 /// In a GitHub job, annotates the verdict and appends the summary to that of the step.

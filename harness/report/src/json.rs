@@ -11,6 +11,7 @@ use tribunal_engine::run::events::Timeline;
 use tribunal_engine::search::guide::Searched;
 
 use crate::explanation::{Explanation, replay_command};
+use crate::summary::never_seen;
 use crate::{summary, timeline};
 
 /// Returns the statistics of a search, and what it has measured.
@@ -58,6 +59,10 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "untested": Vec::from_iter(conclusion.untested.iter().cloned().chain(decision.tolerated()).map(|it| untested(&it))),
         "omissions": omissions(decision),
         "obligations": conclusion.ledger,
+        "never_seen": {
+            "faults": never_seen::faults(conclusion),
+            "situations": never_seen::situations(conclusion),
+        },
         "effects": evidence.effects,
         "error_lines": evidence.error_lines,
         "refused": conclusion.refused,

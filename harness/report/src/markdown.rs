@@ -5,7 +5,7 @@ use tribunal_engine::conclude::verdict::Status;
 use crate::escape;
 use crate::explanation::Explanation;
 use crate::pages::scene::capitalised;
-use crate::report::{Fact, Report};
+use crate::report::{Fact, NEXT, Report};
 use crate::terminal::{self, Detail};
 
 /// GitHub shows at most a mebibyte for a step. The rest is in the run folder.
@@ -44,7 +44,7 @@ pub fn render(report: &Report<'_>) -> String {
     // What a pass has left out must be seen without a click.
     let mut collapsed_facts = &report.facts[..];
     if report.failures.is_empty() && !report.facts.is_empty() {
-        let next = report.links.iter().filter(|link| link.label == "next");
+        let next = report.links.iter().filter(|link| link.label == NEXT);
         text += &format!("\n{HEADER}{}", table(report.facts.iter().chain(next)));
         collapsed_facts = &[];
     }

@@ -21,6 +21,27 @@ use tribunal_engine::run::fault_coverage::FaultCoverage;
 use crate::claim::{Claim, Property};
 use crate::explanation::Explanation;
 
+/// The label of what to run next.
+pub const NEXT: &str = "next";
+
+/// The label of the faults or timings that a test could have had, but did not.
+pub const NOT_TRIED: &str = "not tried";
+
+/// The label of the situations that never occurred.
+pub const NEVER_SEEN: &str = "never seen";
+
+/// The labels of the facts that say what a test has left out.
+const LIMITS: [&str; 8] = [
+    NOT_TRIED,
+    NEVER_SEEN,
+    "disabled",
+    "not checked",
+    "not searched",
+    "skipped",
+    "unchecked",
+    "untested",
+];
+
 /// The result of a test, for people.
 #[derive(Clone, Debug)]
 pub struct Report<'a> {
@@ -76,6 +97,11 @@ impl Fact {
             label,
             text: text.to_string(),
         }
+    }
+
+    /// Returns whether it says what a test has left out.
+    pub fn is_limit(&self) -> bool {
+        LIMITS.contains(&self.label)
     }
 }
 

@@ -15,7 +15,8 @@
 mod doubts;
 mod effects;
 pub mod events;
-pub(crate) mod faults;
+pub mod faults;
+pub(crate) mod never_seen;
 mod properties;
 mod regressions;
 pub(crate) mod search;
@@ -36,6 +37,7 @@ use tribunal_histories::SortedSet;
 
 pub use doubts::{reason, untested};
 pub use effects::effects;
+pub use statistics::outcomes_in_words;
 
 use crate::explanation::{Explanation, planted};
 use crate::report::{Checked, Fact, Report};
@@ -137,9 +139,12 @@ impl<'a> Report<'a> {
         title: &str,
         what: &str,
         conclusion: &Conclusion,
-        failures: Vec<Explanation<'a>>,
+        mut failures: Vec<Explanation<'a>>,
     ) -> Self {
         let mut report = Self::of_decision(title, &conclusion.decision, headline(conclusion));
+        for failure in &mut failures {
+            failure.compare_with(&conclusion.totals.evidence);
+        }
         if let Some(first) = failures.first() {
             first.headline().clone_into(&mut report.headline);
         }
@@ -175,7 +180,7 @@ impl<'a> Report<'a> {
             };
             facts.push(Fact::new(
                 "recovery",
-                format!("in a fresh copy, {}", copy.text),
+                format!("when newly started, {}", copy.text),
             ));
         }
         if failures.is_empty() && conclusion.answer() == Answer::Valid {
@@ -225,6 +230,12 @@ impl<'a> Report<'a> {
         } else {
             self.statistics.extend(checks);
             self.facts.extend(statistics::unchecked(conclusion));
+        }
+        // An audit has few runs, and its lines on faults say more.
+        if conclusion.subjects.iter().all(|it| it.probes.is_empty()) {
+            self.statistics.extend(never_seen::fact(conclusion));
+        } else {
+            self.facts.extend(never_seen::fact(conclusion));
         }
         if let Some(coverage) = &totals.evidence.events {
             self.add_events(coverage);
@@ -421,6 +432,8 @@ fn ran(conclusion: &Conclusion, what: &str) -> String {
 /// Counts the operations. Those that runs have `shared` with an earlier one count once.
 fn covered(totals: &Totals, shared: u64) -> String {
     let (all, ok) = (totals.operations.total(), totals.operations.ok);
+    // Some of the shared ones were not sent either.
+    let shared = shared * all / (all + totals.operations.unsent).max(1);
     let operations = counted(all.saturating_sub(shared), "operation");
     // The outcomes of the shared operations are not counted separately.
     let mut text = match shared {

@@ -188,8 +188,10 @@ fn operations(history: &History, verdict: &Verdict, node_of: &NodeOfProcess<'_>)
         .iter()
         .find(|part| part.answer() == verdict.answer());
     let entry = CheckerEntry::named(&invalid.unwrap_or(verdict).checker);
+    // The model's words leave out the key.
+    let has_keys = history.operations().any(|it| !it.key.is_nil());
     let operations = history.operations().map(|operation| {
-        let mut what = if entry.is_some() {
+        let mut what = if entry.is_some() && !has_keys {
             what(history, entry, &operation)
         } else {
             whole(history, &operation)

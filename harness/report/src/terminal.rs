@@ -245,6 +245,11 @@ impl Writer {
                     .iter()
                     .map(|row| escape::line(row).into_owned()),
             );
+            if let Some(story) = failure.story.filter(|_| !failure.table.is_empty()) {
+                let legend = story.legend().into_iter();
+                let legend = legend.map(|(mark, meaning)| format!("{mark}: {meaning}"));
+                self.paragraph(&Vec::from_iter(legend).join("; "));
+            }
             self.gap();
             self.facts(&[], &failure.more_links);
         }

@@ -102,7 +102,7 @@ pub(crate) fn with_names(timeline: &Timeline, fault: &str) -> String {
 /// Returns the text of an event, without the boilerplate of a log line.
 pub(crate) fn gist(timeline: &Timeline, event: &Event) -> String {
     match event.kind {
-        Kind::Log => log_line::gist(&event.text),
+        Kind::Log => log_line::gist(&event.text).replace('\t', " "),
         _ => text(timeline, event),
     }
 }
@@ -175,7 +175,7 @@ pub fn rows(timeline: &Timeline, indexes: &[usize], is_folded: bool) -> Vec<Stri
         } else {
             (
                 place(timeline, event),
-                what(timeline, index, &text(timeline, event)),
+                what(timeline, index, &text(timeline, event).replace('\t', " ")),
             )
         };
         let mark = if timeline.failure == Some(index) {
@@ -205,6 +205,12 @@ pub fn when([before, after]: [Odds; 2]) -> String {
     }
 }
 
+/// Returns whether the odds were measured at some moment between the start of a run and its failure.
+pub(crate) fn has_turning_point(timeline: &Timeline) -> bool {
+    let jump = timeline.jump();
+    jump.is_some_and(|[before, after]| before.at_us > 0 || after.runs > 0)
+}
+
 /// Says when the run went wrong and what happened there, if that was measured.
 pub fn turning_point(timeline: &Timeline) -> Option<String> {
     let Some([before, after]) = timeline.jump() else {
@@ -215,6 +221,9 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
         ));
     };
 
+    if !has_turning_point(timeline) {
+        return None;
+    }
     if is_at_start(timeline, after) {
         let reruns = reruns([before, after], false);
         return Some(format!(
@@ -268,7 +277,7 @@ fn reruns([before, after]: [Odds; 2], is_fault: bool) -> String {
     };
 
     match (after.runs, before.failing) {
-        (0, 0) => format!("none of {} reruns fails {only}", before.runs),
+        (0, 0) => format!("none of {} fails {only}", counted(before.runs, "rerun")),
         (0, _) => format!("only {} reruns fail {only}", share(before)),
         (_, 0) => format!("{} reruns fail {with}, and none {without}", share(after)),
         _ => format!(

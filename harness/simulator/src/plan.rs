@@ -11,6 +11,7 @@ mod subject;
 #[cfg(test)]
 mod workload_tests;
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -302,10 +303,7 @@ impl Plan {
         protocol: &dyn Implementation,
         seed: u64,
     ) -> Result<Nemesis, MissingCapability> {
-        use Capability::{Clock, Disk, Kill, Late, Packet, Partition, Pause, Wipe};
-        let wipe = protocol.survives_lost_disks().then_some(Wipe);
-        let usual = [Clock, Disk, Kill, Late, Packet, Partition, Pause];
-        let capabilities = usual.into_iter().chain(wipe).collect();
+        let capabilities = capabilities(protocol);
         let seeds = [Part::Faults, Part::Timing].map(|part| self.seed_of(part, seed));
         let pace = nemesis::Pace::default();
         let mut nemesis = self.nemesis.nemesis_of(&capabilities, pace, seeds)?;
@@ -317,6 +315,14 @@ impl Plan {
         let nemesis = nemesis.with_step_triggers(StepTriggers::new(Recipe(seed), may_use));
         let nemesis = nemesis.without(self.faults_left_out(protocol));
         Ok(nemesis.leaving_down(self.nodes_that_stay_down(protocol, seed)))
+    }
+
+    /// Lists the kinds of faults that some seed may draw.
+    pub(crate) fn fault_kinds(&self, protocol: &dyn Implementation) -> Vec<&'static str> {
+        let left_out = self.faults_left_out(protocol);
+        let families = self.nemesis.possible(&capabilities(protocol));
+        let kinds = BTreeSet::from_iter(families.iter().flat_map(|it| it.strikes).copied());
+        kinds.into_iter().filter(|it| !left_out.has(it)).collect()
     }
 
     /// Returns the old messages of a guided run, if its faults include late copies.
@@ -416,4 +422,12 @@ pub(crate) fn with_fields(
         ));
     }
     Ok(changed)
+}
+
+/// Returns what the simulator can do to the nodes of a protocol.
+fn capabilities(protocol: &dyn Implementation) -> BTreeSet<Capability> {
+    use Capability::{Clock, Disk, Kill, Late, Packet, Partition, Pause, Wipe};
+    let wipe = protocol.survives_lost_disks().then_some(Wipe);
+    let usual = [Clock, Disk, Kill, Late, Packet, Partition, Pause];
+    usual.into_iter().chain(wipe).collect()
 }

@@ -14,4 +14,5 @@ pub mod nemesis;
 pub mod recipe;
 pub mod script;
 pub mod stream;
+pub mod unsent;
 pub mod workload;

@@ -200,6 +200,10 @@ pub struct Description {
     pub could_report_events: bool,
     /// What the runs must show in addition to the `demands`.
     pub obligations: Vec<(Obligation, Need)>,
+    /// The kinds of faults that a simulation may draw. An audit has an obligation for each of its families instead.
+    pub fault_kinds: Vec<&'static str>,
+    /// The probes of the protocol.
+    pub probes: &'static [&'static str],
     /// Probes that some run must hit, but only in a sweep of thousands of runs.
     pub rare_probes: &'static [&'static str],
     /// True if every property and every probe of the workload must be exercised.
@@ -239,6 +243,8 @@ impl Description {
             weaker_level: None,
             could_report_events: false,
             obligations: Vec::new(),
+            fault_kinds: Vec::new(),
+            probes: &[],
             rare_probes: &[],
             requires_coverage: false,
             affinity: None,

@@ -11,7 +11,7 @@ use tribunal_maelstrom::explore::{
 };
 use tribunal_report::claim::{Coverage, Extent, Property};
 use tribunal_report::exit::Exit;
-use tribunal_report::{Checked, Fact, Report};
+use tribunal_report::{Checked, Fact, NEXT, Report};
 use tribunal_session::invocation::CommandLine;
 use tribunal_simulator::explore::Conclusion;
 use tribunal_simulator::explore::plan::{Plan, Results, Sample};
@@ -82,7 +82,7 @@ pub(super) fn finish(
         // Larger bounds do not make a program serve what it has refused within open ones.
         let needs_time = |doubt: &Doubt| matches!(doubt.topic(), None | Some(Topic::Leaders));
         if plan.open.is_none() || conclusion.decision.doubts().iter().all(needs_time) {
-            report.add_link("next", next_command(results, reporter.command.clone()));
+            report.add_link(NEXT, next_command(results, reporter.command.clone()));
         }
     }
     reporter.finish_plan(report, &conclusion, json)

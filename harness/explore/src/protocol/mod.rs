@@ -18,7 +18,7 @@ use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::Claim;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::labelled;
-use tribunal_report::{Fact, Report};
+use tribunal_report::{Fact, NEXT, Report};
 use tribunal_session::{Invocation, interrupt};
 use tribunal_simulator::claim::Subject;
 use tribunal_simulator::explore::deep::DeepSearch;
@@ -175,7 +175,7 @@ fn report(
     let json = describe(protocol, target, &conclusion, &mut report)?;
 
     if results.failed.is_none() && plan.growth.is_none() {
-        report.add_link("next", next_command(protocol, plan, results));
+        report.add_link(NEXT, next_command(protocol, plan, results));
     }
     reporter.finish_plan(report, &conclusion, json)
 }

@@ -77,6 +77,20 @@ pub(super) struct Update {
     pub(super) words: Vec<String>,
 }
 
+impl Update {
+    /// Returns whether a text has the key and the value, in this order and close together.
+    fn is_in(&self, text: &str) -> bool {
+        let words = text.split(|it: char| !it.is_alphanumeric());
+        let words = Vec::from_iter(words.filter(|it| !it.is_empty()));
+
+        let width = (2 * self.words.len() - 1).min(words.len()).max(1);
+        words.windows(width).any(|near| {
+            let mut near = near.iter();
+            self.words.iter().all(|word| near.any(|it| it == word))
+        })
+    }
+}
+
 struct Candidate {
     index: usize,
     weight: f64,
@@ -121,8 +135,28 @@ pub(super) fn key_events(
         }
         key.push(chosen.index);
     }
+    key.extend(aftermath(timeline, failure));
     key.sort();
+    key.dedup();
     key
+}
+
+/// If the failure is a request that was never answered, returns the end of the last fault after it, and the last line of
+/// each node after that. These say what the nodes did instead.
+fn aftermath(timeline: &Timeline, failure: usize) -> Vec<usize> {
+    let events = &timeline.events;
+    let healed = events.iter().rposition(|it| it.kind == Kind::Remedy);
+    let Some(healed) = healed.filter(|it| *it > failure && events[failure].kind == Kind::Request)
+    else {
+        return Vec::new();
+    };
+
+    let last_line = |node| {
+        let is_own = |it: &usize| events[*it].kind == Kind::Log && events[*it].lane == Some(node);
+        (healed..events.len()).rfind(is_own)
+    };
+    let lines = (0..timeline.nodes).filter_map(last_line);
+    [healed].into_iter().chain(lines).collect()
 }
 
 /// Returns an event for each operation of a small run. Shrinking has left only those that the failure needs, such as a
@@ -449,20 +483,7 @@ impl<'a> Scale<'a> {
             .spans
             .iter()
             .filter(|it| (it.1..it.2 + BURST_NS).contains(&sent_ns));
-        event.kind.is_message()
-            && current.any(|(update, ..)| {
-                let words: Vec<_> = event
-                    .text
-                    .split(|it: char| !it.is_alphanumeric())
-                    .filter(|it| !it.is_empty())
-                    .collect();
-                words
-                    .windows((2 * update.words.len() - 1).min(words.len()).max(1))
-                    .any(|near| {
-                        let mut near = near.iter();
-                        update.words.iter().all(|word| near.any(|it| it == word))
-                    })
-            })
+        event.kind.is_message() && current.any(|(update, ..)| update.is_in(&event.text))
     }
 
     /// Returns whether a node is killed soon after this event.

@@ -254,15 +254,17 @@ impl UnansweredSteps<'_> {
             others.partition(|node| self.nodes[*node].last_index < last);
         let exchange = self.asks(leader, if behind.is_empty() { &level } else { &behind });
 
+        let entries = self.story.words.and_then(|words| words.entries);
+        let entry = entries.map_or("entry", |[one, _]| one);
         let what = match &behind[..] {
-            [] => format!("{who} never commits entry {next}, although all nodes have it"),
+            [] => format!("{who} never commits {entry} {next}, although all nodes have it"),
             _ if behind.len() * 2 < self.nodes.len() => {
-                format!("{who} never commits entry {next}, although a majority has it")
+                format!("{who} never commits {entry} {next}, although a majority has it")
             }
             _ => {
                 let names = listed(behind.iter().map(|node| self.name(*node)));
                 let answers = self.answers(exchange.as_ref());
-                format!("{who} cannot replicate entry {last} to {names}{answers}")
+                format!("{who} cannot replicate {entry} {last} to {names}{answers}")
             }
         };
         (what, steps_of(exchange.as_ref()))

@@ -34,28 +34,54 @@ enum Conflict {
     Removed,
     /// Its last committed entry should not be committed yet.
     EarlyCommit,
+    /// The last entry that any node has committed is on too few disks.
+    NotDurable,
+    /// The property also depends on something that the logs do not show, so no entry is marked.
+    Elsewhere,
 }
 
 /// The properties that are about the entries of logs.
-const PROPERTIES: [(&str, Conflict); 18] = [
+const PROPERTIES: &[(&str, Conflict)] = &[
     ("RI3", Conflict::Removed),
     ("RI4", Conflict::Prefix),
     ("RI5", Conflict::Committed),
     ("RI6", Conflict::Committed),
+    ("RI7", Conflict::NotDurable),
     ("RI8", Conflict::EarlyCommit),
+    ("RI9", Conflict::Elsewhere),
+    ("RI10", Conflict::Elsewhere),
+    ("RI11", Conflict::Elsewhere),
+    ("RI12", Conflict::Elsewhere),
     ("RI13", Conflict::Committed),
+    ("RI14", Conflict::Elsewhere),
+    ("RI16", Conflict::Elsewhere),
+    ("RI17", Conflict::Elsewhere),
+    ("RI20", Conflict::Elsewhere),
     ("RI21", Conflict::Removed),
+    ("ZI2", Conflict::Elsewhere),
     ("ZI3", Conflict::Committed),
     ("ZI4", Conflict::Committed),
     ("ZI5", Conflict::Committed),
     ("ZI6", Conflict::Committed),
     ("ZI7", Conflict::Committed),
     ("ZI8", Conflict::Committed),
+    ("ZI9", Conflict::Elsewhere),
     ("ZI10", Conflict::Prefix),
+    ("ZI11", Conflict::Elsewhere),
+    ("ZI12", Conflict::Elsewhere),
+    ("ZI13", Conflict::NotDurable),
+    ("ZI14", Conflict::Elsewhere),
+    ("ZI15", Conflict::Elsewhere),
+    ("ZI16", Conflict::Elsewhere),
     ("MP2", Conflict::Committed),
+    ("MP4", Conflict::Elsewhere),
+    ("MP6", Conflict::Elsewhere),
+    ("PB-I1", Conflict::Elsewhere),
     ("PB-I3", Conflict::Committed),
     ("PB-I4", Conflict::Prefix),
+    ("PB-I5", Conflict::Elsewhere),
     ("PB-I7", Conflict::Removed),
+    ("PB-I9", Conflict::Elsewhere),
 ];
 
 /// A log with which that of the node at fault conflicts.
@@ -79,6 +105,7 @@ impl NodeLogs {
             Conflict::EarlyCommit => {
                 at_fault.and_then(|it| logs[it].last().map(LogTail::committed))
             }
+            Conflict::NotDurable => logs.iter().flatten().map(LogTail::committed).max(),
             Conflict::Committed if witness.is_none() => {
                 at_fault.and_then(|it| lacked_majority(logs, it))
             }
@@ -86,7 +113,12 @@ impl NodeLogs {
         };
         let current = logs.iter().filter_map(|versions| versions.last());
         let shown = current.chain(witness.as_ref().map(|it| it.log));
-        let indexes = columns(&Vec::from_iter(shown), focus)?;
+        // A crash may have removed the last entry that is committed from every log.
+        let lost = logs
+            .iter()
+            .flatten()
+            .filter(|it| matches!(conflict, Conflict::NotDurable) && Some(it.committed()) == focus);
+        let indexes = columns(&Vec::from_iter(shown.chain(lost)), focus)?;
 
         let mut rows = Vec::new();
         for (node, versions) in logs.iter().enumerate() {
@@ -136,7 +168,7 @@ fn witness(logs: &[Vec<LogTail>], at_fault: usize, conflict: Conflict) -> Option
             Conflict::Prefix => (first..=log.last_index()).any(has_same_term),
             Conflict::Committed => first <= log.committed(),
             Conflict::Removed => (node, age) == (at_fault, 1),
-            Conflict::EarlyCommit => false,
+            Conflict::EarlyCommit | Conflict::NotDurable | Conflict::Elsewhere => false,
         };
         conflicts.then_some(first)
     };
@@ -289,6 +321,16 @@ mod tests {
 
         let expected = "n1 1* 2*, n2 (earlier) 1* 1*, n2 1* 2; at 2";
         assert_eq!(shown(&before, &after, "RI6").unwrap(), expected);
+    }
+
+    #[test]
+    fn an_entry_that_is_not_durable_is_marked_whichever_node_takes_the_step() {
+        let nodes = [node(&[1], 0), node(&[1, 1], 2)];
+
+        assert_eq!(
+            shown(&nodes, &nodes, "RI7").unwrap(),
+            "n1 1, n2 1* 1*; at 2"
+        );
     }
 
     #[test]

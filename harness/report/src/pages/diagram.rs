@@ -1,7 +1,7 @@
 //! Draws the steps of a failure as a space-time diagram. Each node and client has a line from top to bottom. Arrows
 //! lead from the step that sent a message to the step in which it arrived. Next to each step is what it changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use maud::{Html, html};
@@ -9,8 +9,8 @@ use serde::Serialize;
 use tribunal_engine::run::events::NO_RETURN;
 use tribunal_engine::util::quantity::grouped;
 
-use super::page::data;
-use super::{Story, StoryStep};
+use super::page::{data, symbols};
+use super::{FailureSummary, Story, StoryStep};
 
 /// The height of a step, and the least distance between two lines.
 const ROW: usize = 24;
@@ -18,6 +18,9 @@ const LINE: usize = 46;
 
 /// The most steps that are drawn. The last ones show what is wrong.
 const STEPS_MAX: usize = 400;
+
+/// How many of them may follow the violation in a longer run.
+const STEPS_AFTER: usize = 20;
 
 /// The data for the page's script.
 #[derive(Serialize)]
@@ -31,11 +34,29 @@ struct DiagramData<'a> {
 /// The steps that are drawn, each with its position among all steps.
 type ShownSteps<'a> = [(usize, &'a StoryStep)];
 
-/// Draws the last steps or, if the steps repeat a cycle, only the cycle.
-pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Html {
+/// Returns the steps to list: those that lead to the violation, or one repetition of a cycle, and those that the summary
+/// cites.
+fn listed(story: &Story, summary: &FailureSummary, opening: usize) -> BTreeSet<usize> {
     let all = story.steps.len();
-    let last = || (all.saturating_sub(STEPS_MAX)..all).collect();
-    let places = cycle.map_or_else(last, <[usize]>::to_vec);
+    let end = (opening + 1 + STEPS_AFTER).max(STEPS_MAX).min(all);
+    let last = || (end.saturating_sub(STEPS_MAX)..end).collect();
+    let cited = summary.moments.iter().map(|moment| moment.number - 1);
+
+    let steps = summary.cycle.clone().unwrap_or_else(last);
+    steps
+        .into_iter()
+        .chain(cited)
+        .filter(|it| *it < all)
+        .collect()
+}
+
+/// Draws the steps of a failure. The list opens on the violation.
+pub(super) fn html(story: &Story, summary: &FailureSummary) -> Html {
+    let all = story.steps.len();
+    let wrong = summary.moments.iter().rfind(|moment| moment.is_wrong);
+    let wrong = wrong.map(|moment| moment.number - 1);
+    let wrong = wrong.or_else(|| story.steps.iter().position(|step| step.is_wrong));
+    let places = listed(story, summary, wrong.unwrap_or(all));
     let shown: Vec<_> = places
         .iter()
         .map(|place| (*place, &story.steps[*place]))
@@ -49,14 +70,14 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Html {
     html! {
         section.story aria-label="steps, from first to last" {
             h3 { "Step by step" }
-            @if cycle.is_some() {
+            @if places.len() < all + story.more {
                 p.whole {
-                    "These steps repeat. All "
-                    (grouped((all + story.more) as u64)) " are in the trace."
+                    @if summary.cycle.is_some() { "The cluster repeats itself. " }
+                    (grouped(places.len() as u64)) " of " (grouped((all + story.more) as u64))
+                    " steps are listed, and a line marks each gap. The trace has all."
                 }
-            } @else if places.first() > Some(&0) {
-                p.whole { (grouped(places[0] as u64)) " earlier steps are in the trace." }
             }
+            (symbols(&legend(story)))
             div.with-details {
                 div.steps tabindex="0" role="group" aria-label="steps: use the arrow keys to move between them" {
                     (names(story, &shown))
@@ -65,7 +86,8 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Html {
                         @for one in &shown {
                             @let (place, step) = one;
                             @let is_no_return = story.no_return == Some(*place);
-                            li class=[(step.is_wrong || is_no_return).then_some("wrong")] data-events=(events(one)) {
+                            @let (is_opening, is_after_gap) = (wrong == Some(*place), *place > 0 && !places.contains(&(place - 1)));
+                            li.wrong[step.is_wrong || is_no_return || is_opening].opening[is_opening].after-gap[is_after_gap] data-events=(events(one)) {
                                 b { (place + 1) } " " (step.name)
                                 @if !step.changes.is_empty() { " " i { "⇒ " (step.changes.join(", ")) } }
                                 @if is_no_return { ": " (NO_RETURN) }
@@ -75,9 +97,33 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Html {
                 }
                 aside.states aria-live="polite" hidden {}
             }
+            p.keys {
+                kbd { "↑" } " " kbd { "↓" } " previous and next step · " kbd { "v" } " the violation · "
+                kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
+            }
             (data(&states(story, &shown)))
         }
     }
+}
+
+/// Explains what the diagram draws. It leaves out the marks of followers, and of nodes that are down.
+fn legend(story: &Story) -> Vec<(String, String)> {
+    let shapes = [
+        ("→", "a message"),
+        ("●", "a timer, a fault or a request"),
+        ("⇒", "what changed"),
+        ("╎", "a gap in a line: the node is down"),
+    ];
+    let shapes = shapes.map(|(symbol, meaning)| (symbol.to_owned(), meaning.to_owned()));
+    let marks = story
+        .legend()
+        .into_iter()
+        .filter(|(mark, _)| is_drawn(mark));
+    shapes.into_iter().chain(marks).collect()
+}
+
+fn is_drawn(mark: &str) -> bool {
+    mark.chars().count() > 1
 }
 
 fn states<'a>(story: &'a Story, shown: &ShownSteps<'a>) -> DiagramData<'a> {
@@ -227,5 +273,32 @@ fn marks<'a>(steps: &'a [&'a StoryStep], line: usize) -> impl Iterator<Item = (u
     (0..steps.len())
         .filter(move |index| !steps[*index].is_down(line) && changes(index))
         .filter_map(move |index| Some((index, mark(index)?)))
-        .filter(|(_, mark)| mark.len() > 1 && *mark != "·")
+        .filter(|(_, mark)| is_drawn(mark))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::Moment;
+
+    #[test]
+    fn a_long_list_has_the_violation_and_every_step_that_is_cited() {
+        let mut story = Story::of_nodes(vec!["n1".to_owned()]);
+        story.steps = vec![StoryStep::default(); 2_000];
+        let moment = |(number, is_wrong)| Moment {
+            number,
+            is_wrong,
+            ..Moment::default()
+        };
+        let summary = FailureSummary {
+            moments: [(7, false), (900, true)].map(moment).into(),
+            ..FailureSummary::default()
+        };
+
+        let page = html(&story, &summary).into_string();
+
+        assert!(page.contains("<b>7</b>") && !page.contains("<b>8</b>"));
+        let (_, opening) = page.split_once("opening").unwrap();
+        assert!(opening.split_once("<b>").unwrap().1.starts_with("900<"));
+    }
 }

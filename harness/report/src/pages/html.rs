@@ -8,12 +8,13 @@ use tribunal_engine::judge::anomaly::decisive;
 use tribunal_engine::run::events::Story;
 use tribunal_histories::{History, Trace};
 
-use super::page::{because, page};
+use super::page::{because, labelled, page, to_copy};
 use super::picture::cycle::Cycles;
 use super::picture::{self, JudgedHistory};
 use super::scene::{self, capitalised};
-use super::{claim, diagram, faults, logs, poster, sequence, tested, timeline};
-use crate::claim::Claim;
+use super::{
+    claim, diagram, faults, files, logs, overview, poster, recovery, sequence, tested, timeline,
+};
 use crate::explain::{Difference, FailureSummary};
 use crate::explanation::{Explanation, is_doubtful};
 use crate::hints;
@@ -48,16 +49,14 @@ pub fn render(report: &Report<'_>, extra: &Html) -> String {
         .find(|fact| fact.label == "ran")
         .map_or(&report.title, |fact| &fact.text);
 
-    // Without a failure or a claim, the page begins with the lines of the terminal.
-    let has_summary = report.failures.is_empty() && report.claim == Claim::default();
-    let (summary, others) = report
-        .facts
-        .split_at(if has_summary { report.facts.len() } else { 0 });
-    let is_listed = |fact: &&Fact| fact.label != hints::LABEL;
-    let summary = summary.iter().filter(|fact| fact.label != "ran");
-    let summary = Vec::from_iter(summary.filter(is_listed));
-    let facts = Vec::from_iter(others.iter().chain(statistics.clone()).filter(is_listed));
-    let next = report.links.iter().find(|link| link.label == "next");
+    // Without a failure, the page begins with what was tested, and what was not.
+    let (overview, facts) = if report.failures.is_empty() {
+        let others = statistics.clone().filter(|it| !overview::shows(report, it));
+        (overview::part(report), Vec::from_iter(others))
+    } else {
+        (Html::default(), Vec::from_iter(all()))
+    };
+    let facts = Vec::from_iter(facts.into_iter().filter(|it| it.label != hints::LABEL));
     let context = match &report.failures[..] {
         // On a phone, `ran` is hidden to make room for the picture.
         [only] if !only.context.is_empty() => {
@@ -69,8 +68,7 @@ pub fn render(report: &Report<'_>, extra: &Html) -> String {
     let body = html! {
         @if report.failures.len() > 1 { (contents(&report.failures)) }
         (because(&report.notes))
-        @if !summary.is_empty() { div.summary { (labelled(&summary)) } }
-        @if let Some(next) = next { div.again { (to_copy(next)) } }
+        (overview)
         @for each in &report.failures { (failure(each)) }
         @if !report.table.is_empty() { pre { (report.table.join("\n")) } }
         @if !report.failures.is_empty() { (hints) }
@@ -94,10 +92,6 @@ pub fn render(report: &Report<'_>, extra: &Html) -> String {
         &context,
         &body,
     )
-}
-
-fn labelled(facts: &[&Fact]) -> Html {
-    html! { dl.numbers { @for fact in facts { dt { (fact.label) } dd { (fact.text) } } } }
 }
 
 /// Lists the failures, with a link to each.
@@ -135,10 +129,11 @@ pub fn failure(failure: &Explanation<'_>) -> Html {
         article id=(failure.id) {
             h2 { (capitalised(headline)) }
             p.facts.of-one { (failure.context_line()) }
+            (recovery::part(failure))
             @if let Some(diagram) = &failure.logs { (logs::part(diagram, headline)) }
             @if let Some((events, key)) = sequence::events_of(failure) { (sequence::part(&events, &key, headline)) }
             @else if cycles.is_none() || failure.story.is_some() { (scene::part(&summary.scene, headline)) }
-            @if let Some(cycles) = &cycles { div.scrolled { (cycles.svg()) } }
+            @if let Some(cycles) = &cycles { (cycles.part()) }
             @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }
             @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }
             (because(&[&failure.reasons[..], &failure.details].concat()))
@@ -148,26 +143,37 @@ pub fn failure(failure: &Explanation<'_>) -> Html {
                 section.again {
                     h3 { "Reproduce" }
                     @for command in commands { (to_copy(command)) }
-                    p.files {
-                        @for path in &failure.files { a href=(path) { (path.rsplit('/').next().unwrap_or(path)) } " " }
-                    }
+                    (files::part(failure))
                 }
             }
-            @if let Some(story) = failure.story { (diagram::html(story, summary.cycle.as_deref())) }
+            @if let Some(story) = failure.story { (diagram::html(story, summary)) }
             @if let Some(history) = judged_history(failure) { (picture::part(&history, failure.timeline.as_ref().map(|it| it.0))) }
         }
     }
 }
 
 /// Returns the history of a failure for drawing, if its counterexample consists of operations.
-pub fn judged_history<'a>(failure: &Explanation<'a>) -> Option<JudgedHistory<'a>> {
+fn judged_history<'a>(failure: &Explanation<'a>) -> Option<JudgedHistory<'a>> {
     if !failure.is_history_drawn {
         return None;
     }
-    let mut judged = JudgedHistory::of_run("", failure.history, failure.verdict)?;
+    let name = if failure.is_shrunk {
+        "the shrunk run"
+    } else {
+        "the history"
+    };
+    let mut judged = JudgedHistory::of_run(name, failure.history, failure.verdict)?;
     judged.lines = failure.lines;
     judged.request = failure.request.map_or(judged.request, CheckRequest::clone);
     Some(judged)
+}
+
+/// Renders what clients saw in a failure as a page of its own, under the same headline.
+pub fn history_page(failure: &Explanation<'_>) -> Option<String> {
+    Some(picture::page_under(
+        &judged_history(failure)?,
+        &failure.summary.headline,
+    ))
 }
 
 /// Renders the page of a replayed trace.
@@ -212,10 +218,6 @@ fn difference(difference: &Difference) -> Html {
             }
         }
     }
-}
-
-fn to_copy(link: &Fact) -> Html {
-    html! { p { span.label { (link.label) } " " code { (link.text) } " " button.copy { "copy" } } }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use maud::{Html, html};
+use tribunal_engine::plan::unsent::was_sent;
 use tribunal_histories::{History, Outcome, OutcomeCounts};
 
 use super::faults::Palette;
@@ -52,7 +53,7 @@ impl Load {
         let end_ns = (0..history.len()).rev().find_map(time)?.max(1);
         let count = PARTS_MAX.min(history.operations().count()).max(1);
         let mut parts = vec![TimeSlice::default(); count];
-        for operation in history.operations() {
+        for operation in history.operations().filter(|it| was_sent(history, it)) {
             let completion = history.pair(operation.invoked);
             let ended = completion.and_then(time);
             let (Some(began_ns), Some(ended_ns)) = (time(operation.invoked), ended) else {

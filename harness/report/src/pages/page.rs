@@ -6,9 +6,17 @@ use tribunal_engine::conclude::verdict::Status;
 
 use super::scene::capitalised;
 use crate::escape;
+use crate::report::Fact;
 
 const STYLE: &str = include_str!("page.css");
-const SCRIPT: &str = include_str!("page.js");
+/// Every page has this script before its parts, so that theirs can use it.
+const ADDRESS: &str = include_str!("address.js");
+const SCRIPT: &str = concat!(
+    include_str!("common.js"),
+    include_str!("history.js"),
+    include_str!("steps.js"),
+    include_str!("page.js")
+);
 
 /// Returns a whole page: the answer, a sentence about it, and the parts below.
 pub(super) fn page(
@@ -41,6 +49,7 @@ fn document(title: &str, answer: Option<&str>, header: &Html, body: &Html) -> St
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
                 style { (Html::from_already_escaped_const(STYLE)) }
+                script { (Html::from_already_escaped_const(ADDRESS)) }
             }
             body class=[answer] {
                 header { (header) }
@@ -59,6 +68,23 @@ pub(super) fn because(sentences: &[String]) -> Html {
         @if !sentences.is_empty() {
             div.because { @for sentence in sentences { p { (sentence) } } }
         }
+    }
+}
+
+/// Returns facts in two columns.
+pub(super) fn labelled(facts: &[&Fact]) -> Html {
+    html! { dl.numbers { @for fact in facts { dt { (fact.label) } dd { (fact.text) } } } }
+}
+
+/// Returns a command or a path, with a button that copies it.
+pub(super) fn to_copy(link: &Fact) -> Html {
+    html! { p { span.label { (link.label) } " " code { (link.text) } " " button.copy { "copy" } } }
+}
+
+/// Returns a legend: symbols with their meanings.
+pub(super) fn symbols(symbols: &[(impl AsRef<str>, impl AsRef<str>)]) -> Html {
+    html! {
+        p.symbols { @for (symbol, meaning) in symbols { span { b { (symbol.as_ref()) } " " (meaning.as_ref()) } " " } }
     }
 }
 

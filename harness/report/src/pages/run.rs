@@ -1,6 +1,7 @@
 //! Draws a run in which nothing is wrong: its faults and the clients' operations over time.
 
 use maud::{Html, html};
+use tribunal_engine::plan::unsent::was_sent;
 use tribunal_engine::run::events::StepKind;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, Outcome, SortedMap, Trace, TraceLine};
@@ -48,21 +49,27 @@ fn fault_of(step: StepKind<'_>) -> Option<(&'static str, bool)> {
     }
 }
 
-/// Returns the faults of a trace. One that is still active lasts until the end, but a jump of a clock has no length.
+/// Returns the faults of a trace.
 fn spans_of(lines: &[TraceLine]) -> Vec<Span> {
-    let (mut now_ns, mut open) = (0, SortedMap::<&str, u64>::new());
-    let mut faults = Vec::new();
-    for line in lines {
-        let step = match line {
-            TraceLine::Step(step) => step,
-            TraceLine::Event(event) => {
-                // Steps have no times. A fault gets the time of the last event of a client before it.
-                now_ns = event.time_ns.unwrap_or(now_ns);
-                continue;
-            }
-            TraceLine::End(_) => break,
-        };
+    let mut now_ns = 0;
+    // Steps have no times. A fault gets the time of the last event of a client before it.
+    spans_of_steps(lines.iter().map(|line| match line {
+        TraceLine::Step(step) => (&**step, now_ns),
+        TraceLine::Event(event) => {
+            now_ns = event.time_ns.unwrap_or(now_ns);
+            ("", now_ns)
+        }
+        TraceLine::End(_) => ("", now_ns),
+    }))
+}
 
+/// Returns the faults among steps with their times. One that is still active lasts until the end, but a jump of a clock
+/// has no length.
+pub(super) fn spans_of_steps<'a>(steps: impl Iterator<Item = (&'a str, u64)>) -> Vec<Span> {
+    let (mut end_ns, mut open) = (0, SortedMap::<&str, u64>::new());
+    let mut faults = Vec::new();
+    for (step, now_ns) in steps {
+        end_ns = now_ns;
         match fault_of(StepKind::parse(step)) {
             Some((CLOCK_JUMP, _)) => faults.push((now_ns, now_ns, CLOCK_JUMP.to_owned())),
             Some((name, true)) => _ = open.entry(name).or_insert(now_ns),
@@ -74,7 +81,7 @@ fn spans_of(lines: &[TraceLine]) -> Vec<Span> {
     }
 
     let open = open.into_iter();
-    faults.extend(open.map(|(name, began_ns)| (began_ns, now_ns, name.to_owned())));
+    faults.extend(open.map(|(name, began_ns)| (began_ns, end_ns, name.to_owned())));
     faults
 }
 
@@ -101,7 +108,8 @@ impl RunPicture {
     fn new(history: &History, faults: Vec<Span>) -> Option<Self> {
         let time = |at: usize| history.events()[at].time_ns();
         let end_ns = (0..history.len()).rev().find_map(time)?.max(1);
-        let operations = history.operations().filter_map(|operation| {
+        let sent = history.operations().filter(|it| was_sent(history, it));
+        let operations = sent.filter_map(|operation| {
             let end = operation
                 .returned
                 .or_else(|| history.pair(operation.invoked));

@@ -78,9 +78,26 @@ pub(super) fn part(scene: &Scene, headline: &str) -> Html {
                     (svg(layout, drawing.height(), &drawing.markup()))
                 }
             }
+            p.symbols {
+                span { "Time runs to the right." } " "
+                @for (look, class, meaning) in LEGEND {
+                    @if scene.bars.iter().any(|bar| bar.look == look) { span { i class={ "swatch " (class) } {} (meaning) } " " }
+                }
+                @if !scene.arrows.is_empty() { span { b { "→" } " a message" } }
+            }
         }
     }
 }
+
+/// The kinds of bars, with the classes of their colours and their meanings.
+const LEGEND: [(BarLook, &str, &str); 6] = [
+    (BarLook::Answered, "answered", "succeeded"),
+    (BarLook::Failed, "failed", "failed"),
+    (BarLook::Unanswered, "unanswered", "outcome unknown"),
+    (BarLook::Wrong, "wrong", "the violation"),
+    (BarLook::Leads, "leads", "a node leads"),
+    (BarLook::Fault, "fault", "a fault"),
+];
 
 /// Returns the picture for a file.
 pub(super) fn figure(scene: &Scene) -> Figure {

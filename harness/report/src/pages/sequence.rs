@@ -22,6 +22,7 @@ use tribunal_engine::run::events::{Kind, Timeline};
 
 use self::layout::{Bar, LINE, Label, Layout, MARGIN, Row, Shape};
 use super::figure::{self, Figure};
+use super::page::symbols;
 use crate::explanation::Explanation;
 use crate::timeline::summary;
 
@@ -67,7 +68,27 @@ pub(super) fn part(timeline: &Timeline, key: &[usize], headline: &str) -> Html {
                 (svg(timeline, &Layout::new(timeline, key, width), class))
             }
         }
+        (symbols(&legend(timeline, key)))
     }
+}
+
+/// Explains the symbols of these events.
+fn legend(timeline: &Timeline, key: &[usize]) -> Vec<(&'static str, &'static str)> {
+    let has = |class| {
+        key.iter()
+            .any(|it| class_of(timeline.events[*it].kind) == class)
+    };
+    let symbols = [
+        (true, "↓", "time, with the number of each step"),
+        (true, "→", "a message"),
+        (has("late"), "⇢", "a late message"),
+        (has(STOPPED), "╳", "a message that is blocked or lost"),
+        (has("call"), "┃", "a client waits"),
+        (true, "●", "an event at one place"),
+        (timeline.failure.is_some(), "✗", "the violation"),
+    ];
+    let used = symbols.into_iter().filter(|it| it.0);
+    used.map(|(_, symbol, meaning)| (symbol, meaning)).collect()
 }
 
 /// Returns the picture for a file.
@@ -105,7 +126,7 @@ fn row(timeline: &Timeline, layout: &Layout, row: &Row) -> Html {
     let is_wrong = timeline.failure == Some(row.event);
     html! {
         text.when x=(layout.numbers) y=(row.label.bottom() - 3.0) text-anchor="end" xml:space="preserve" { (row.when) }
-        g class={ "moment " (class_of(kind)) @if is_wrong { " wrong" } } {
+        g class={ "moment " (class_of(kind)) @if is_wrong { " wrong" } } data-number=(row.event + 1) {
             title { (summary(timeline, row.event)) }
             @match row.shape {
                 Shape::Arrow { from, to } => (arrow(from, to, row.y, class_of(kind) == STOPPED)),

@@ -10,7 +10,7 @@ pub(super) fn tables(all: &[Tested]) -> Html {
     html! {
         @if !all.is_empty() {
             section {
-                h2 { "What was tested" }
+                h2 { "How often" }
                 div.tested { @for tested in all { (table(tested)) } }
             }
         }

@@ -40,9 +40,11 @@
     [rows, folded] = [[], []];
     let found = 0, isOpen = false, followsHeartbeat = false;
     for (let event = 0; event < total; event++) {
-      if (!isInView(event) || (nodes.size && !isAtNode(event)) || (groups.size && !groups.has(text(event, GROUP)))) continue;
-      if (wanted && !isFound(event)) continue;
-      found++;
+      if (!isInView(event) || (wanted && !isFound(event))) continue;
+      const matches = (!nodes.size || isAtNode(event)) && (!groups.size || groups.has(text(event, GROUP)));
+      // The failure keeps its row, so that the other rows are seen to come before or after it.
+      if (!matches && event + data.first !== data.failure) continue;
+      if (matches) found++;
       const isHeartbeat = folds.checked && view !== "key" && !wanted && field(event, FLAGS) & HEARTBEAT;
       if (!followsHeartbeat) isOpen = unfolded.has(event);
       if (isHeartbeat && followsHeartbeat && !isOpen) {
@@ -53,6 +55,8 @@
       }
       followsHeartbeat = isHeartbeat;
     }
+    // A single message needs no more room than its fold.
+    folded = folded.map((messages) => messages > 1 ? messages : 0);
     count.textContent = `${found.toLocaleString("en")} of ${total.toLocaleString("en")} events`;
     for (const button of root.querySelectorAll("[data-view]")) button.setAttribute("aria-pressed", button.dataset.view === view);
     for (const button of root.querySelectorAll("[data-node]")) button.setAttribute("aria-pressed", nodes.has(Number(button.dataset.node)));
@@ -103,7 +107,7 @@
     const track = add(row, "span", "track");
     const lanes = [LANE, TO].map((which) => data.lanes[field(event, which)]).filter(Boolean);
     add(row, "span", "place", heartbeats ? "" : lanes.join(" → ") || "fault");
-    const cell = add(row, "span", "text", heartbeats ? `${heartbeats.toLocaleString("en")} recurring message${heartbeats > 1 ? "s" : ""} …` : "");
+    const cell = add(row, "span", "text", heartbeats ? `${heartbeats.toLocaleString("en")} recurring messages …` : "");
     if (heartbeats) return;
     drawTrack(track, event);
     drawText(cell, event);
@@ -166,9 +170,18 @@
   });
   // The arrows open one row after another. Enter unfolds the open row, or shows it in context.
   box.addEventListener("keydown", (event) => {
-    if (event.target !== box || rows.length === 0) return;
+    if (event.target !== box || rows.length === 0 || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.key === "Escape") {
+      // The other parts of the page keep their panels.
+      event.stopPropagation();
+      const place = placeOf(focus());
+      opened = -1;
+      draw(place);
+      return remember();
+    }
+
     const at = opened < 0 ? Number(rowAt(box.scrollTop + heading.offsetHeight).dataset.place) - 1 : placeOf(opened);
-    const place = { Home: 0, End: rows.length - 1, ArrowUp: at - 1, ArrowDown: at + 1, Enter: at }[event.key];
+    const place = { Home: 0, End: rows.length - 1, ArrowUp: at - 1, ArrowDown: at + 1, Enter: at, v: placeOf(failure) }[event.key];
     if (place === undefined) return;
     event.preventDefault();
 
@@ -180,7 +193,7 @@
       filter();
     }
     draw(placeOf(opened));
-    remember(event.key === "Enter" ? "pushState" : "replaceState");
+    remember(event.key === "Enter" ? undefined : "keys");
   });
   strip.addEventListener("click", ({ clientX }) => {
     const { left, width } = strip.getBoundingClientRect();
@@ -196,31 +209,22 @@
     else opened = opened === event ? -1 : event;
     filter();
     draw(placeOf(event), offset);
-    remember("pushState");
+    remember();
   });
 
-  // The address holds what is selected, as in `#timeline=1&view=all&node=n2&step=40`. A page has a timeline for each failure.
-  const number = String(document.querySelectorAll(".timeline").length);
-  let isTyping = false;
+  const firstView = key.size ? "key" : "all";
 
-  function remember(method) {
-    const fields = new URLSearchParams({ timeline: number, view });
-    for (const node of nodes) fields.append("node", data.lanes[node]);
-    for (const group of groups) fields.append("kind", group);
-    if (search.value) fields.set("search", search.value);
-    if (!folds.checked) fields.set("fold", "no");
-    if (opened >= 0) fields.set("step", stepOf(opened));
+  const save = () => [
+    ...view === firstView ? [] : [["view", view]],
+    ...[...nodes].map((node) => ["node", data.lanes[node]]),
+    ...[...groups].map((group) => ["kind", group]),
+    ...search.value ? [["search", search.value]] : [],
+    ...folds.checked ? [] : [["fold", "no"]],
+    ...opened < 0 || (view === "key" && !key.has(opened)) ? [] : [["step", stepOf(opened)]],
+  ];
 
-    const address = new URL(location);
-    address.hash = fields;
-    if (address.href !== location.href) history[method](null, "", address);
-    isTyping = false;
-  }
-
-  function restore() {
-    const all = new URLSearchParams(location.hash.slice(1)), isNamed = all.get("timeline") === number;
-    const fields = isNamed ? all : new URLSearchParams();
-    view = ["causes", "all"].find((name) => name === fields.get("view")) ?? (key.size ? "key" : "all");
+  function load(fields) {
+    view = ["key", "causes", "all"].find((name) => name === fields.get("view")) ?? firstView;
     search.value = fields.get("search") ?? "";
     folds.checked = !fields.has("fold");
     nodes.clear();
@@ -230,26 +234,25 @@
 
     const event = Number(fields.get("step")) - stepOf(0);
     opened = Number.isInteger(event) && event >= 0 && event < total ? event : -1;
+    // A link may name any step that the terminal has printed.
+    if (opened >= 0 && view === "key" && !key.has(opened)) view = "all";
     show(focus());
     if (opened >= 0 && !rows.includes(opened) && folded[placeOf(opened) - 1]) {
       unfolded.add(rows[placeOf(opened) - 1]);
       filter();
     }
     if (opened >= 0) draw(placeOf(opened));
-    if (isNamed) root.scrollIntoView({ block: "nearest" });
-    isTyping = false;
   }
 
   const focus = () => opened < 0 ? failure : opened;
   search.addEventListener("input", () => {
     view = "all";
     show(search.value ? 0 : focus());
-    remember(isTyping ? "replaceState" : "pushState");
-    isTyping = true;
+    remember("typing");
   });
   folds.addEventListener("change", () => {
     show(focus());
-    remember("pushState");
+    remember();
   });
   for (const button of root.querySelectorAll(".tools button")) {
     button.addEventListener("click", () => {
@@ -261,7 +264,7 @@
         if (!set.delete(item)) set.add(item);
       }
       show(focus());
-      remember("pushState");
+      remember();
     });
   }
 
@@ -275,6 +278,5 @@
   names.firstChild.title = "clients";
   add(heading, "span", "place", "where");
   add(heading, "span", "text", "what happened");
-  addEventListener("popstate", restore);
-  restore();
+  const remember = address.register(root, ["view", "node", "kind", "search", "fold", "step"], { save, load });
 })(document.currentScript.parentElement);

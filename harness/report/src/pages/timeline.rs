@@ -6,8 +6,8 @@ use tribunal_engine::run::events::{GROUPS, Odds, Timeline};
 use tribunal_engine::util::quantity::grouped;
 use tribunal_histories::Digest;
 
-use super::page::data;
-use crate::timeline::{fate, gist, text, turning_events, when};
+use super::page::{data, symbols};
+use crate::timeline::{fate, gist, has_turning_point, text, turning_events, when};
 
 const STYLE: &str = include_str!("timeline.css");
 const SCRIPT: &str = include_str!("timeline.js");
@@ -18,6 +18,20 @@ const AFTER_FAILURE: usize = 2_000;
 
 /// The number of recent texts that are looked at before a text is stored again.
 const RECENT: usize = 4096;
+
+const SYMBOLS: [(&str, &str); 8] = [
+    ("→", "a message"),
+    ("⇢", "a late message"),
+    ("⊣", "a message that is blocked, delayed or lost"),
+    ("●", "an event at one node"),
+    ("▬", "a fault, or its end"),
+    ("✗", "the violation"),
+    ("amber row", "the moment it went wrong"),
+    (
+        "bars above the rows",
+        "events over time, with faults in red",
+    ),
+];
 
 /// Returns the timeline with its filters. `key` are the events that it shows at first.
 pub fn part(timeline: &Timeline, key: &[usize]) -> Html {
@@ -72,6 +86,11 @@ pub fn part(timeline: &Timeline, key: &[usize]) -> Html {
             div.events tabindex="0" role="group" aria-label="events, from first to last; the arrow keys open them" {
                 div.heading {}
                 div.rows {}
+            }
+            (symbols(&SYMBOLS))
+            p.keys {
+                kbd { "↑" } " " kbd { "↓" } " previous and next step · " kbd { "Enter" } " in context · "
+                kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
             }
             (data(&json_of(timeline, first..end, key)))
             script { (Html::from_already_escaped_const(SCRIPT)) }
@@ -130,7 +149,7 @@ const HEIGHT: f64 = 100.0;
 /// Plots how often continuations of the run fail. Empty if there is no jump.
 pub(super) fn odds(timeline: &Timeline) -> Html {
     html! {
-        @if let Some(jump) = timeline.jump() {
+        @if let Some(jump) = timeline.jump().filter(|_| has_turning_point(timeline)) {
             section.odds {
                 h3 { "The moment it went wrong" }
                 p.whole { "The share of runs that fail when this one is continued from a moment under other seeds, without further faults." }

@@ -8,18 +8,14 @@
 
 use std::cmp::Reverse;
 
-use tribunal_engine::conclude::{Conclusion, Doubt};
+use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::judge::evidence::{Effect, Limit};
-use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::DisabledFaults;
 use tribunal_engine::util::quantity::counted;
 
-use super::{NAMED_MAX, some_of};
-use crate::report::{Fact, Report};
-
-/// The label of the faults that runs could have had, but did not.
-pub(super) const NOT_TRIED: &str = "not tried";
+use super::{NAMED_MAX, never_seen, some_of};
+use crate::report::{Fact, NOT_TRIED, Report};
 
 /// The nouns for the built-in faults, by the name of a family or of the faults in a history.
 const NOUNS: [(&str, &str); 27] = [
@@ -53,7 +49,7 @@ const NOUNS: [(&str, &str); 27] = [
 ];
 
 /// Returns the noun for one fault: `power failure` for `disk`. An `s` makes it a plural.
-pub(crate) fn noun(name: &str) -> String {
+pub fn noun(name: &str) -> String {
     match NOUNS.iter().find(|(known, _)| *known == name) {
         Some((_, noun)) => (*noun).to_owned(),
         None => format!("`{name}` fault"),
@@ -80,13 +76,9 @@ pub(super) fn injected(totals: &Totals) -> Option<Fact> {
 
 /// Names the kinds of faults that were allowed, but that no run has had.
 pub(super) fn untried(conclusion: &Conclusion) -> Option<Fact> {
-    let nouns = conclusion.untested.iter().filter_map(|doubt| match doubt {
-        Doubt::Unmet(unmet) if matches!(unmet.obligation(), Obligation::Fault { .. }) => {
-            Some(noun(&super::unmet::names(unmet)) + "s")
-        }
-        _ => None,
-    });
-
+    let nouns = never_seen::faults(conclusion)
+        .into_iter()
+        .map(|it| it + "s");
     let nouns = Vec::from_iter(nouns).join(", ");
     (!nouns.is_empty()).then(|| Fact::new(NOT_TRIED, format!("{nouns}; run more seeds")))
 }
@@ -95,7 +87,7 @@ pub(super) fn untried(conclusion: &Conclusion) -> Option<Fact> {
 fn losses(totals: &Totals) -> String {
     let count = |effect| totals.evidence.effect(effect).filter(|count| *count > 0);
     let losses = [
-        count(Effect::PowerFailures).map(|it| counted(it, "power failure")),
+        count(Effect::PowerFailures).map(|it| format!("a node lost power {}", counted(it, "time"))),
         count(Effect::DisksWiped).map(|it| format!("{} wiped", counted(it, "disk"))),
     ];
 
@@ -115,7 +107,7 @@ impl Report<'_> {
 
         if nouns.len() > NAMED_MAX {
             let names = disabled.names.join(", ");
-            self.statistics.push(Fact::new("disabled", names));
+            self.statistics.push(Fact::new("all disabled", names));
         }
     }
 }
@@ -134,7 +126,7 @@ mod tests {
         totals.evidence.count(Effect::PowerFailures, 4);
         assert_eq!(
             injected(&totals).unwrap().text,
-            "3 packet faults, 2 kills (4 power failures), 1 `reload` fault"
+            "3 packet faults, 2 kills (a node lost power 4 times), 1 `reload` fault"
         );
     }
 }

@@ -36,7 +36,9 @@ fn of_histories(conclusion: &Conclusion, judged: &SortedMap<String, u64>) -> Vec
     let level = subjects.iter().find_map(|it| it.weaker_level.as_ref());
     let level = level.filter(|_| is_weakened).map(|level| {
         let meaning = "the requested consistency level, which allows some stale reads";
-        row(level.claim(), conclusion.totals.valid, meaning)
+        let decided = conclusion.totals.valid + conclusion.totals.failing();
+        let runs = judged.get(LINEARIZABILITY).copied().unwrap_or(decided);
+        row(level.claim(), runs, meaning)
     });
 
     let built_in = judged

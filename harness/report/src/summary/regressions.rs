@@ -5,7 +5,7 @@ use tribunal_engine::investigate::regression::{Standing, State};
 use tribunal_engine::util::quantity::counted;
 
 use crate::explain::violation_label;
-use crate::report::{Fact, Report};
+use crate::report::{Fact, NEXT, NOT_TRIED, Report};
 
 impl Report<'_> {
     /// Lists the failures of a regression file. A pass says in its headline if it rests on accepted ones.
@@ -42,6 +42,8 @@ impl Report<'_> {
                 }
                 _ => "no kept failure fails".to_owned(),
             };
+            self.add_fact(NOT_TRIED, "new seeds, because only kept failures were run");
+            self.add_fact(NEXT, "run the whole test, to search for other failures");
         }
     }
 }

@@ -10,9 +10,9 @@ use tribunal_engine::search::guide::Searched;
 use tribunal_engine::util::quantity::{counted, grouped};
 
 use super::covered;
-use super::faults::{NOT_TRIED, noun};
+use super::faults::noun;
 use crate::hints;
-use crate::report::{Fact, Report};
+use crate::report::{Fact, NOT_TRIED, Report};
 
 impl Report<'_> {
     /// Adds the statistics of a search. Without `--verbose`, a report shows only those that limit a pass.

@@ -7,17 +7,19 @@ use tribunal_engine::search::totals::Totals;
 use tribunal_engine::util::quantity::{counted, grouped};
 
 use super::faults::noun;
-use super::{NAMED_MAX, events, some_of, untested};
+use super::{NAMED_MAX, events, never_seen, some_of, untested};
 use crate::explain::{labelled, violation_label};
 use crate::report::{Fact, Tested};
 
 /// Returns the counts of what was tested. Empty tables are left out.
 pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
     let totals = &conclusion.totals;
-    let Operations { ok, fail, info } = totals.operations;
-    let operations = [("ok", ok), ("failed", fail), ("indeterminate", info)];
     let faults = totals.injected_faults().into_iter();
     let faults = faults.map(|(name, count)| (noun(name), count));
+    let faults = faults.chain(never_seen::faults(conclusion).into_iter().map(|it| (it, 0)));
+    let unreached = never_seen::in_nodes(conclusion)
+        .into_iter()
+        .map(|it| (it, 0));
     let probes = totals
         .probes
         .iter()
@@ -30,7 +32,12 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
         rows,
     };
     let mut tables = vec![
-        table("operations", "Operations", "count", named(operations)),
+        table(
+            "operations",
+            "Operations",
+            "count",
+            named(outcomes(totals.operations)),
+        ),
         table("faults", "Fault", "injected", faults.collect()),
         table(
             "probes",
@@ -41,18 +48,44 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
         table(
             "reached",
             "Situation in the nodes",
-            "count",
-            named(totals.notes.clone()),
+            "runs",
+            named(reached(totals).chain(unreached)),
         ),
     ];
     tables.retain(|table| !table.rows.is_empty());
     tables
 }
 
-/// Counts what crashes have destroyed.
+/// Names the counts of operations. Those that were not sent are mentioned only if there are any.
+fn outcomes(operations: Operations) -> impl Iterator<Item = (&'static str, u64)> {
+    let Operations {
+        ok,
+        fail,
+        info,
+        unsent,
+    } = operations;
+    let unsent = (unsent > 0).then_some(("not sent", unsent));
+    [("ok", ok), ("failed", fail), ("indeterminate", info)]
+        .into_iter()
+        .chain(unsent)
+}
+
+/// Describes those counts: `477 ok, 0 failed, 4 indeterminate`.
+pub fn outcomes_in_words(operations: Operations) -> String {
+    let counts = outcomes(operations).map(|(name, count)| format!("{} {name}", grouped(count)));
+    Vec::from_iter(counts).join(", ")
+}
+
+/// Lists the situations in the nodes that some run has reached.
+fn reached(totals: &Totals) -> impl Iterator<Item = (&'static str, u64)> {
+    let counts = totals.notes.iter().map(|(name, runs)| (*name, *runs));
+    counts.filter(|(_, runs)| *runs > 0)
+}
+
+/// Counts what crashes have interrupted.
 fn losses(totals: &Totals) -> impl Iterator<Item = (&'static str, u64)> {
     let losses = [
-        ("unsynced writes lost", totals.writes_lost),
+        ("writes not yet synced", totals.writes_lost),
         ("steps cut short by a crash", totals.steps_cut),
     ];
     losses.into_iter().filter(|(_, count)| *count > 0)
@@ -146,8 +179,6 @@ fn named<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> Vec<(Stri
 /// Lists the figures. Those that do not apply to the subject are left out.
 pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
     let totals = &conclusion.totals;
-    let Operations { ok, fail, info } = totals.operations;
-    let [ok, fail, info] = [ok, fail, info].map(grouped);
     let in_line = |rows: Vec<(String, u64)>| {
         let counts = rows.iter();
         let counts = counts.map(|(name, count)| format!("{name} {}", grouped(*count)));
@@ -161,13 +192,10 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
 
     let facts = [
         ("workloads", workloads(totals)),
-        (
-            "operations",
-            format!("{ok} ok, {fail} failed, {info} indeterminate"),
-        ),
+        ("operations", outcomes_in_words(totals.operations)),
         ("crashes", in_line(named(losses(totals)))),
         ("probes", probes(totals)),
-        ("reached", in_line(named(totals.notes.clone()))),
+        ("reached", in_line(named(reached(totals)))),
         ("properties", in_line(properties(conclusion, |_| true))),
         ("example", example(totals)),
         ("determinism", determinism(conclusion)),

@@ -243,7 +243,11 @@ mod tests {
                 workload: "kv".to_owned(),
                 any_of: vec!["cas".to_owned()],
             };
-            let outcomes = Operations { ok: 0, fail, info };
+            let outcomes = Operations {
+                fail,
+                info,
+                ..Operations::default()
+            };
             told(
                 obligation,
                 Cause::Attempts {

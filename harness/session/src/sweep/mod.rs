@@ -26,7 +26,7 @@ use tribunal_report::folder::{Ending, RunFolder, write_history, write_trace};
 use tribunal_report::pages::html;
 use tribunal_report::progress::{note, now};
 use tribunal_report::terminal::{self, Detail};
-use tribunal_report::{Fact, Report, assertions, json, summary};
+use tribunal_report::{Fact, NEXT, Report, assertions, json, summary};
 
 use crate::invocation::CommandLine;
 use crate::options::{MessageFormat, OUT_DIR, SeedOptions, VerdictOptions};
@@ -222,7 +222,7 @@ impl<'a> Session<'a> {
                 conclusion,
             );
             let command = with_longer_runs(self.command, results.searched.as_ref(), conclusion);
-            report.add_link("next", command.with(&next));
+            report.add_link(NEXT, command.with(&next));
         }
         if let ([subject], Some(seed), 1) = (subjects, seeds.seed, conclusion.totals.runs)
             && conclusion.finish != Finish::Interrupted
@@ -444,7 +444,8 @@ fn early_stop(seeds: &SeedOptions, options: &Options, conclusion: &Conclusion) -
 /// Says so if runs without a failure have made fewer operations than `wanted`.
 fn shortfall(wanted: Option<usize>, conclusion: &Conclusion) -> Option<Fact> {
     let (wanted, totals) = (wanted? as u64, &conclusion.totals);
-    let each = totals.operations.total().checked_div(totals.runs)?;
+    let made = totals.operations.total() + totals.operations.unsent;
+    let each = made.checked_div(totals.runs)?;
     (each < wanted && totals.valid == totals.runs).then(|| {
         let (each, wanted) = (grouped(each), counted(wanted, "operation"));
         let text = format!(

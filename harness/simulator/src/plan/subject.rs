@@ -66,6 +66,8 @@ impl Subject for Plan {
                     .into_iter()
                     .map(Obligation::required_probe),
             ),
+            fault_kinds: protocol.map_or_else(Vec::new, |it| self.fault_kinds(it)),
+            probes: self.protocol.probes,
             rare_probes: if self.reaches_all {
                 self.protocol.probes
             } else {

@@ -17,7 +17,7 @@ use tribunal_engine::util::secrets;
 use tribunal_explore::traces::read_trace;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
-use tribunal_report::{Fact, Report, sentences};
+use tribunal_report::{Fact, NEXT, NOT_TRIED, Report, sentences};
 use tribunal_session::files::WORLD_FILE;
 use tribunal_session::options::{ReportOptions, WORKLOAD};
 use tribunal_simulator::options::SimulationOptions;
@@ -252,6 +252,13 @@ fn of_verdict<'a>(name: String, verdict: &Verdict, decision: &Decision) -> Repor
         report.notes.extend_from_slice(sentences::reasons(verdict));
     }
     report.offer_to_accept(decision);
+    if report.status.answer() == Answer::Valid {
+        report.add_fact(
+            NOT_TRIED,
+            "other timings and faults, because a replay repeats one run",
+        );
+        report.add_fact(NEXT, "run the test that recorded it, with more seeds");
+    }
     report
 }
 
@@ -264,10 +271,16 @@ enum Comparison {
 impl Comparison {
     fn add_to(self, report: &mut Report<'_>) {
         match self {
-            Self::Same(fact) => report.facts.push(fact),
+            Self::Same(fact) => {
+                let tested = report.facts.iter().take_while(|it| !it.is_limit());
+                report.facts.insert(tested.count(), fact);
+            }
             Self::Different { headline, detail } => {
                 let result = format!("{}: {}", report.status, report.headline);
                 (report.status, report.headline) = (Status::Nondeterministic, headline);
+                report
+                    .facts
+                    .retain(|it| ![NOT_TRIED, NEXT].contains(&it.label));
                 report.add_fact("difference", detail);
                 report.add_fact("result", result);
             }

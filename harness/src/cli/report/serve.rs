@@ -175,6 +175,11 @@ fn file(root: &Path, path: &str) -> Option<Reply> {
     }
 
     let place = inside(&place).filter(|it| it.is_file())?;
+    if place.ends_with("history.html") {
+        return Some(Reply::page(with_link_to_list(
+            &fs::read_to_string(place).ok()?,
+        )));
+    }
     let kind = match place.extension().and_then(|name| name.to_str()) {
         Some("html") => HTML,
         Some("json") => "application/json",

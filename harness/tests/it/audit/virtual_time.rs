@@ -220,7 +220,11 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     says(&sound.out, &["more; test them with --faults all"]);
     says(
         &sound.out,
-        &["✓ VALID  linearizable", "virtual time", "power failures)"],
+        &[
+            "✓ VALID  linearizable",
+            "virtual time",
+            "(a node lost power ",
+        ],
     );
 
     let ended = store_under(&place, "", "disk:lose").with(1);

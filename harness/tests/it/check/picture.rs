@@ -46,10 +46,7 @@ fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
     assert!(count(&drawn, "class=\"operation ok") >= 10, "no operations");
     let impossible = [&drawn, &page].map(|page| count(page, " impossible"));
     assert_eq!(impossible[0], 1 + impossible[1]);
-    for part in [
-        "class=\"order\" d=\"M",
-        "No linearization includes this operation",
-    ] {
+    for part in ["class=\"order\" d=\"M", "This result is the violation.</p>"] {
         assert!(drawn.contains(part), "no `{part}`");
     }
 }
@@ -81,7 +78,7 @@ fn all_of_a_long_history_is_reached() {
 #[test]
 fn a_valid_history_has_its_order_drawn_through_every_operation() {
     let (place, page) = with_page("none", 12);
-    assert!(page.contains("All 12 operations are shown."));
+    assert!(page.contains("All 12 operations in history.jsonl."));
     assert!(page.contains(">linearization</span>"));
     let drawn = drawn(&place);
     assert_eq!(count(&drawn, "data-operation="), 12);
@@ -113,7 +110,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
     let operations = [&first, &page].map(|page| count(page, "data-operation="));
     assert_eq!(operations[0], 2 + operations[1]);
     assert!(
-        first.contains("No linearization includes this operation"),
+        first.contains("This result is the violation.</p>"),
         "{first}"
     );
     let chosen = clicked.find("class=\"chosen\"").expect("a step is chosen");
@@ -149,7 +146,7 @@ fn a_key_is_found_by_its_name() {
     let ended = place.run("check history.jsonl --model kv -q --html page.html");
     assert!(ended.code < Some(64), "{ended:?}");
     let page = place.read("page.html");
-    assert_eq!(count(&page, "<details class=\"key\">"), 39);
+    assert_eq!(count(&page, "<details class=\"key\" "), 39);
     let typed = "const field = document.querySelector('.find-key'); field.value = 'USER-17';
         field.dispatchEvent(new Event('input'));
         field.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }));";
@@ -157,9 +154,9 @@ fn a_key_is_found_by_its_name() {
     place.write("page.html", page.replace("</body>", &script));
     let drawn = drawn(&place);
 
-    assert_eq!(count(&drawn, "<details class=\"key\" hidden=\"\">"), 38);
+    assert_eq!(count(&drawn, " hidden=\"\"><summary>"), 38);
     let (_, open) = drawn
-        .split_once("<details class=\"key\" open=\"\">")
+        .split_once("data-key=\"user-17\" open=\"\">")
         .expect("one is open");
     assert!(
         open.starts_with("<summary>key \"user-17\": 2 operations"),

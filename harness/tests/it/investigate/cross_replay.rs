@@ -77,7 +77,7 @@ fn real_processes_take_the_steps_of_a_simulated_run() {
     says(&same, &["real processes  identical: ", "3 log files"]);
     let same = place.run(&format!("{replay} madsim"));
     if cfg!(madsim) {
-        says(&same.with(0).out, &["madsim  identical: "]);
+        says(&same.with(0).out, &["madsim     identical: "]);
     } else {
         same.with(69);
     }

@@ -120,7 +120,7 @@ fn an_optional_fault_can_be_added_to_all() {
         "store.toml --virtual-time --rate 20 --keys 3",
         "0 --set how=pwrite --faults all --seeds 0..4 => power failures, clock faults and
          0 --set how=pwrite --faults all,disk --seeds 0..50 --expect invalid => not linearizable
-         0 --set how=pwrite,fsync --faults all,disk --seeds 0..6 => power failures)
+         0 --set how=pwrite,fsync --faults all,disk --seeds 0..6 => (a node lost power
          64 --faults all,kill => unknown optional fault `kill`
          64 --faults swarm,dsik => did you mean `disk`?
          64 --faults none,disk => cannot be combined",

@@ -1,5 +1,6 @@
 //! Tests of reports in each medium, and of `tribunal serve`.
 
+mod addresses;
 mod junit;
 mod page;
 pub(crate) mod serve;

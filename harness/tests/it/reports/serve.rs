@@ -7,7 +7,7 @@ use std::thread;
 
 use tribunal_test_needs::needs;
 
-use crate::support::browser::shown;
+use crate::support::browser::{assert_fits_narrow_windows, shown, used};
 use crate::support::invocation::Place;
 
 /// Returns the answer of a server to a request.
@@ -84,6 +84,33 @@ fn a_run_that_goes_on_is_followed() {
     assert!(page.contains("<tr class=\"invalid\">"), "{page}");
 }
 
+fn body(answer: &str) -> &str {
+    answer.split_once("\r\n\r\n").unwrap().1
+}
+
+/// Filters a list of two runs by keyboard, selects the first, and goes back.
+fn use_list(page: &str, first: &str) {
+    let script = r##"
+        const seen = () => note(`${text("#count")}, ${document.querySelectorAll(":checked").length}`);
+        await type("#filter", "3");
+        await type("#filter", "3..9");
+        await press("#filter", "Enter");
+        one("[name=run]").click();
+        seen();
+        await back();
+        seen();
+        await back();
+        seen();"##;
+
+    let expected = [
+        &format!("#filter=3..9 run={first}: 1 of 2, 1"),
+        "#filter=3..9: 1 of 2, 0",
+        ": 2 of 2, 0",
+    ];
+    assert_eq!(used(page, "", script), expected);
+    assert_fits_narrow_windows(page, &["tr.valid a", "#filter"]);
+}
+
 #[needs(chromium)]
 #[test]
 fn runs_are_listed_opened_and_compared() {
@@ -118,6 +145,9 @@ fn runs_are_listed_opened_and_compared() {
         let page = shown(&format!("http://{address}/#filter={filter}"));
         assert!(page.contains(&format!(">{count}</span>")), "{page}");
     }
+
+    use_list(body(&list), one);
+    assert_fits_narrow_windows(body(&compared), &["tr.differs"]);
 
     assert!(shown(&format!("http://{address}/latest")).contains("<b>VALID</b>"));
     for path in ["/compare", "/missing"] {

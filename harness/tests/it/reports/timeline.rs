@@ -5,7 +5,7 @@ use tribunal_report::pages::{page, timeline};
 use tribunal_test_needs::needs;
 
 use crate::reports::page::{SERIOUS, axe};
-use crate::support::browser::{shown_in, shown_in_frames};
+use crate::support::browser::{shown_in, shown_in_frames, used};
 use crate::support::invocation::Place;
 
 /// Returns a page with heartbeats from n1 to n2. Every hundredth event is a log line of n3, and one is a fault.
@@ -104,39 +104,47 @@ fn a_hundred_thousand_events_can_be_searched_and_filtered() {
 
 /// Opens an address, moves on by keyboard and by a filter, and goes back.
 const ADDRESSES: &str = r#"
-const one = (query) => document.querySelector(query);
-const notes = [];
-const note = () => notes.push(`${location.hash.replaceAll("&", " ")}: ${one(".count").textContent}, ${one(".row.open .number").textContent}`);
-
-note();
-one(".events").dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowDown" }));
-note();
-one("[data-group=log]").click();
-note();
-addEventListener("popstate", () => {
-  note();
-  document.body.appendChild(document.createElement("pre")).textContent = notes.join("\n");
-});
-history.back();
+const seen = () => note(`${one(".count").textContent}, ${text(".row.open .number")}`);
+seen();
+await press(".events", "ArrowDown");
+seen();
+await click("[data-group=log]");
+seen();
+await back();
+seen();
+await back();
+seen();
 "#;
 
 #[needs(chromium)]
 #[test]
 fn what_is_selected_has_an_address() {
-    let script = format!("<script>{{{ADDRESSES}}}</script></body>");
-    let place = Place::with("page.html", page_with(400).replace("</body>", &script));
-    let path = place.path().join("page.html");
+    let told = used(&page_with(400), "#view=all&node=n3&step=101", ADDRESSES);
 
-    let address = "#timeline=1&view=all&node=n3&step=101";
-    let shown = shown_in(false, &format!("file://{}{address}", path.display()));
+    let expected = [
+        "#view=all node=n3 step=101: 5 of 400 events, 101",
+        "#view=all node=n3 step=201: 5 of 400 events, ✗ 201",
+        "#view=all node=n3 kind=log step=201: 4 of 400 events, ✗ 201",
+        "#view=all node=n3 step=201: 5 of 400 events, ✗ 201",
+        "#view=all node=n3 step=101: 5 of 400 events, 101",
+    ];
+    assert_eq!(told, expected);
+}
 
-    let expected = "\
-#timeline=1 view=all node=n3 step=101: 5 of 400 events, 101
-#timeline=1 view=all node=n3 step=201: 5 of 400 events, ✗ 201
-#timeline=1 view=all node=n3 kind=log step=201: 4 of 400 events, ✗ 201
-#timeline=1 view=all node=n3 step=201: 5 of 400 events, ✗ 201";
-    let (_, told) = shown.rsplit_once("<pre>").expect("the script ran");
-    assert!(told.starts_with(expected), "{told}");
+#[needs(chromium)]
+#[test]
+fn a_filter_keeps_the_failure_and_a_link_finds_any_step() {
+    let page = page_with(400);
+
+    let filtered = used(
+        &page,
+        "#view=all&kind=fault",
+        r#"note(text(".row.failure .number"))"#,
+    );
+    let linked = used(&page, "#step=77", r#"note(text(".row.open .number"))"#);
+
+    assert_eq!(filtered, ["#view=all kind=fault: ✗ 201"]);
+    assert_eq!(linked, ["#step=77: 77"]);
 }
 
 #[needs(chromium, npm)]

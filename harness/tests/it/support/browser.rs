@@ -67,3 +67,58 @@ pub(crate) fn shown_in(is_dark: bool, address: &str) -> String {
         .expect("chromium is missing: run `ci/install.sh chromium`");
     String::from_utf8(browser.stdout).unwrap()
 }
+
+/// What a script in [`used`] can do. A note begins with the fragment of the address.
+const READER: &str = r#"
+const notes = [];
+const one = (query) => document.querySelector(query);
+const text = (query) => one(query)?.checkVisibility() ? one(query).textContent : "nothing";
+const note = (fact) => notes.push(`${location.hash.replaceAll("&", " ")}: ${fact}`);
+const settled = () => new Promise((done) => setTimeout(done, 50));
+const send = (query, event) => settled(one(query).dispatchEvent(event));
+const click = (query) => send(query, new MouseEvent("click", { bubbles: true, cancelable: true }));
+const press = (query, key) => {
+  one(query).focus();
+  if (document.activeElement !== one(query)) throw `${query} cannot be reached by keyboard`;
+  return send(query, new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true }));
+};
+const type = (query, value) => {
+  one(query).value = value;
+  return send(query, new Event("input"));
+};
+const back = () => new Promise((done) => {
+  addEventListener("popstate", () => settled().then(done), { once: true });
+  history.back();
+});
+"#;
+
+/// Saves a page as a file, opens it at a fragment, and runs a script with the functions of [`READER`]. Returns its notes.
+pub(crate) fn used(page: &str, fragment: &str, script: &str) -> Vec<String> {
+    let script = format!(
+        "<script type=module>{READER} try {{ await settled(); {script} }} catch (error) {{ notes.push(error); }}
+        document.body.appendChild(document.createElement('output')).textContent = notes.join('\\n');</script></body>"
+    );
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("page.html");
+    std::fs::write(&path, page.replace("</body>", &script)).unwrap();
+
+    let shown = shown(&format!("file://{}{fragment}", path.display()));
+    let (_, notes) = shown.rsplit_once("<output>").expect("the script ran");
+    let (notes, _) = notes.split_once("</output>").unwrap();
+    notes.lines().map(str::to_owned).collect()
+}
+
+/// Asserts that a page needs no sideways scrolling on a phone or in half a screen, and that these parts are in view.
+pub(crate) fn assert_fits_narrow_windows(page: &str, parts: &[&str]) {
+    let script = format!(
+        "<script>{{
+        const fits = (it) => it.getBoundingClientRect().width > 0 && it.getBoundingClientRect().right <= innerWidth;
+        const hidden = {parts:?}.filter((query) => ![...document.querySelectorAll(query)].some(fits));
+        parent.document.body.append(`[${{document.documentElement.scrollWidth <= innerWidth}} ${{hidden}}]`);
+        }}</script></body>"
+    );
+
+    let told = shown_in_frames(&[(390, 844), (700, 800)], &page.replace("</body>", &script));
+
+    assert_eq!(told.matches("[true ]").count(), 2, "{told}");
+}

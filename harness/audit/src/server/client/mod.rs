@@ -48,6 +48,7 @@ use std::io::{self, BufRead, BufReader, Write};
 
 use serde_json::{Value as Json, json};
 use tribunal_engine::plan::declarations::{Operation, Returns};
+use tribunal_engine::plan::unsent::NO_TABLE;
 use tribunal_histories::Value;
 
 use self::classify::Classifier;
@@ -195,7 +196,7 @@ impl<'a> Client<'a> {
         let function = call["f"].as_str().unwrap_or_default();
         let operation = self.tables.declarations(self.workload).of(function);
         let Some(table) = self.tables.operation.get(function) else {
-            let error = Error::definite(format!("the subject file has no [operation.{function}]"));
+            let error = Error::definite(format!("{NO_TABLE}{function}]"));
             return outcome(Err(error.caused_by(Cause::NoTable)), false, false);
         };
 

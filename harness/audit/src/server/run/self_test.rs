@@ -17,7 +17,7 @@ use tribunal_report::directory::kept;
 use tribunal_report::exit::{Exit, Failure, INTERRUPTED, interrupted};
 use tribunal_report::explain::violation_label;
 use tribunal_report::progress::Progress;
-use tribunal_report::{Report, summary};
+use tribunal_report::{NEXT, Report, summary};
 use tribunal_session::Invocation;
 use tribunal_session::interrupt::{self, unless_interrupted};
 use tribunal_session::parallel::audit_jobs;
@@ -266,6 +266,12 @@ fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) ->
             what += &format!(" ({})", row.workload);
         }
         report.add_fact(label(&row.outcome), format!("{what}: {}", details(row)));
+    }
+    if report.status.answer() == Answer::Valid {
+        report.add_fact(
+            NEXT,
+            "run the audit without --self-test, which does not judge your system",
+        );
     }
     report
 }

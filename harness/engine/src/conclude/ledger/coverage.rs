@@ -203,7 +203,12 @@ mod tests {
     }
 
     fn ended(ok: u64, fail: u64, info: u64) -> Operations {
-        Operations { ok, fail, info }
+        Operations {
+            ok,
+            fail,
+            info,
+            unsent: 0,
+        }
     }
 
     /// Builds the coverage of a run of `kv` in which every operation succeeds and every node serves.

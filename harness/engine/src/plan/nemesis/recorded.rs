@@ -73,7 +73,7 @@ impl Fault {
 }
 
 /// Returns whether a name in the counts of a `Coverage` is that of an end.
-pub(crate) fn is_end_name(name: &str) -> bool {
+pub fn is_end_name(name: &str) -> bool {
     parse(name, "", NodeNames::FromOne).is_some_and(|it| it.is_end())
 }
 

@@ -5,6 +5,8 @@
 
 use tribunal_histories::{History, Kind, Operation, Outcome, Process, SortedMap, ValueId};
 
+use crate::plan::unsent::was_sent;
+
 /// A fact that some run should show.
 #[derive(Clone, Copy, Debug)]
 pub struct Probe {
@@ -44,9 +46,8 @@ impl Probe {
         let mut operations = history.operations();
         let is = |operation: &Operation, name| history.function(operation.function) == name;
         match self.condition {
-            Condition::Ended(function, outcome) => {
-                operations.any(|operation| operation.outcome == outcome && is(&operation, function))
-            }
+            Condition::Ended(function, outcome) => operations
+                .any(|it| it.outcome == outcome && is(&it, function) && was_sent(history, &it)),
             Condition::Found(function) => operations.any(|operation| {
                 operation.outcome == Outcome::Ok
                     && !operation.output.is_nil()

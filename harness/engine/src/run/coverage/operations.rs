@@ -4,6 +4,8 @@ use std::ops::AddAssign;
 
 use tribunal_histories::{History, Kind, Outcome};
 
+use crate::plan::unsent::was_sent;
+
 /// How many operations ended in which way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Operations {
@@ -13,6 +15,13 @@ pub struct Operations {
     pub fail: u64,
     /// Operations that may have had an effect or not.
     pub info: u64,
+    /// Operations that were [never sent](was_sent). They are not part of the total.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unsent: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl Operations {
@@ -23,10 +32,11 @@ impl Operations {
             ok: is(Kind::Ok),
             fail: is(Kind::Fail),
             info: is(Kind::Info),
+            unsent: 0,
         }
     }
 
-    /// Returns the number of operations, whatever their outcome.
+    /// Returns the number of operations that were sent, whatever their outcome.
     pub fn total(self) -> u64 {
         self.ok + self.fail + self.info
     }
@@ -37,6 +47,7 @@ impl Operations {
         for operation in history.operations() {
             *match operation.outcome {
                 Outcome::Ok => &mut count.ok,
+                Outcome::Fail if !was_sent(history, &operation) => &mut count.unsent,
                 Outcome::Fail => &mut count.fail,
                 Outcome::Info => &mut count.info,
             } += 1;
@@ -50,5 +61,29 @@ impl AddAssign for Operations {
         self.ok += other.ok;
         self.fail += other.fail;
         self.info += other.info;
+        self.unsent += other.unsent;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_histories::{EventRecord, Process, Value};
+
+    use super::*;
+    use crate::judge::history_of;
+    use crate::plan::unsent::NO_TABLE;
+
+    #[test]
+    fn an_operation_without_a_request_has_not_failed() {
+        let event = |kind, error: &str| EventRecord {
+            error: Value::text(error),
+            ..EventRecord::new(Process::Client(0), kind, "cas", Value::Nil, Value::Nil)
+        };
+        let errors = [&format!("{NO_TABLE}cas]"), "mismatch"];
+        let events = errors.map(|error| [event(Kind::Invoke, ""), event(Kind::Fail, error)]);
+
+        let counts = Operations::of(&history_of(events.concat()));
+
+        assert_eq!((counts.fail, counts.unsent, counts.total()), (1, 1, 1));
     }
 }

@@ -21,7 +21,7 @@ pub use log_tail::{LogEntry, LogTail};
 pub use odds::Odds;
 pub use snapshot::{NodeSnapshot, StepReport};
 pub use step_kind::StepKind;
-pub use story::{DOWN, NO_RETURN, Progress, Standing, Story, StoryStep};
+pub use story::{DOWN, NO_RETURN, NOT_STARTED, Progress, Standing, Story, StoryStep};
 pub use timeline::{Event, GROUPS, Kind, SqlStatement, TIMELINE_VERSION, Timeline, shape};
 pub use tribunal_core::CrashLoss;
 

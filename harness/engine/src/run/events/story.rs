@@ -15,6 +15,9 @@ use crate::run::fault_spans::FaultSpan;
 /// The state of a node that is down.
 pub const DOWN: &str = "down";
 
+/// The state of a program before its first step.
+pub const NOT_STARTED: &str = "not started yet";
+
 /// The most facts of a node that are shown.
 const FACTS_MAX: usize = 16;
 
@@ -95,7 +98,9 @@ impl StoryStep {
 
     /// Returns whether a node is down after the step.
     pub fn is_down(&self, node: usize) -> bool {
-        self.states.get(node).is_some_and(|state| state == DOWN)
+        self.states
+            .get(node)
+            .is_some_and(|it| it == DOWN || it == NOT_STARTED)
     }
 
     /// Returns whether the step happens on a line, or delivers a message from it.
@@ -222,6 +227,31 @@ impl Story {
         &self.logs
     }
 
+    /// Lists an example of each kind of mark in the steps, with its meaning: `L3` and `leader, term 3`.
+    pub fn legend(&self) -> Vec<(String, String)> {
+        let Some(words) = self.words else {
+            return Vec::new();
+        };
+
+        let mut examples = BTreeMap::new();
+        let nodes = self
+            .steps
+            .iter()
+            .flat_map(|it| it.marks.iter().zip(&it.standings));
+        for (mark, node) in nodes {
+            let kind = mark.replace(char::is_numeric, "");
+            examples.entry(kind).or_insert_with(|| {
+                let meaning = match mark.split_once('/') {
+                    Some((has, all)) => format!("has {has} of the {all} newest records"),
+                    None if node.is_up => words.meaning(node.role, node.term),
+                    None => DOWN.to_owned(),
+                };
+                (mark.clone(), meaning)
+            });
+        }
+        examples.into_values().collect()
+    }
+
     /// Returns the progress of a node after a step, or the default if nodes do not show their state.
     pub fn progress(&self, step: usize, node: usize) -> Progress {
         let of_node = self.progress.get(step).and_then(|nodes| nodes.get(node));
@@ -276,13 +306,14 @@ fn marks_and_states(words: &FamilyWords, nodes: &[NodeSnapshot]) -> Vec<(String,
             return (mark, DOWN.to_owned());
         }
         if newest.is_empty() {
-            return (mark.clone(), state(name, node, mark));
+            let role = words.role_name(node.role).to_owned();
+            return (mark, state(words, name, node, role));
         }
         // For example, three objects were written, and the node still has an old version of one: `2/3`.
         let up_to_date =
             records(node).filter(|(object, written)| newest.get(object) == Some(written));
         let mark = format!("{}/{}", up_to_date.count(), newest.len());
-        let state = state(name, node, format!("{mark} newest records"));
+        let state = state(words, name, node, format!("{mark} newest records"));
         (mark, state)
     };
     NodeId::all(nodes.len()).zip(nodes).map(of).collect()
@@ -296,9 +327,9 @@ fn records(node: &NodeSnapshot) -> impl Iterator<Item = ((u32, Option<NodeId>), 
     })
 }
 
-fn state(name: NodeId, node: &NodeSnapshot, first: String) -> String {
+fn state(words: &FamilyWords, name: NodeId, node: &NodeSnapshot, first: String) -> String {
     let counts = [
-        ("term", node.term),
+        (words.term, node.term),
         ("log to", node.last_index),
         ("committed to", node.commit_index),
         ("applied to", node.applied_index),
@@ -328,6 +359,45 @@ mod tests {
     use tribunal_histories::{Digest, TableEntry};
 
     use super::*;
+
+    #[test]
+    fn states_and_marks_are_in_the_terms_of_the_protocol() {
+        let nodes = [
+            (true, Role::Leader),
+            (true, Role::Follower),
+            (false, Role::Follower),
+        ];
+        let nodes = nodes.map(|(up, role)| NodeSnapshot {
+            up,
+            role,
+            term: 3,
+            ..NodeSnapshot::default()
+        });
+        let mut story = Story::default();
+
+        story.add(&StepReport {
+            protocol: "zab",
+            step: 1,
+            name: "",
+            before: &nodes,
+            after: &nodes,
+            events: &[],
+            is_wrong: false,
+            at: None,
+            sent: None,
+        });
+
+        let states = ["leader, epoch 3", "follower, epoch 3", "down"];
+        assert_eq!(story.steps[0].states, states);
+        let legend = story
+            .legend()
+            .into_iter()
+            .map(|it| format!("{} {}", it.0, it.1));
+        assert_eq!(
+            Vec::from_iter(legend),
+            ["L3 leader, epoch 3", "x down", "· follower"]
+        );
+    }
 
     #[test]
     fn a_node_has_converged_when_it_has_the_newest_record_of_each_object() {

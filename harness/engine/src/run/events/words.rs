@@ -17,10 +17,14 @@ pub struct FamilyWords {
     protocols: &'static [&'static str],
     /// The letters for a node that asks for pre-votes, a candidate, and a leader.
     letters: [char; 3],
+    /// The names of a follower, and of those three roles.
+    roles: [&'static str; 4],
     pub requests_pre_votes: &'static str,
     pub campaigns: &'static str,
     pub leads: &'static str,
-    /// The plural of the number that counts the leaders.
+    /// The number that counts the leaders.
+    pub term: &'static str,
+    /// Its plural.
     pub terms: &'static str,
     /// One node that leads, and several; `None` if none ever does.
     pub leaders: Option<[&'static str; 2]>,
@@ -44,9 +48,11 @@ pub struct FamilyWords {
 const RAFT: FamilyWords = FamilyWords {
     protocols: &["raft"],
     letters: ['P', 'C', 'L'],
+    roles: ["follower", "pre-candidate", "candidate", "leader"],
     requests_pre_votes: "requests pre-votes for term {next}",
     campaigns: "requests votes in term {}",
     leads: "becomes leader in term {}",
+    term: "term",
     terms: "terms",
     leaders: Some(["leader", "leaders"]),
     update: "write",
@@ -63,6 +69,7 @@ const RAFT: FamilyWords = FamilyWords {
 /// The words for protocols without terms, leaders and logs.
 const PLAIN: FamilyWords = FamilyWords {
     protocols: &["gossip", "membership"],
+    roles: ["up", "", "", ""],
     leaders: None,
     moves: None,
     starts: "restarts",
@@ -76,6 +83,7 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["two_phase_commit"],
         letters: ['?', '?', 'C'],
+        roles: ["participant", "", "", "coordinator"],
         leads: "coordinates a transaction",
         leaders: Some(["coordinator", "coordinators"]),
         update: "transfer",
@@ -86,6 +94,8 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["paxos"],
         letters: ['?', 'P', 'A'],
+        roles: ["acceptor", "", "proposer in phase 1", "proposer in phase 2"],
+        term: "promised ballot",
         campaigns: "prepares a ballot",
         leads: "proposes a value",
         terms: "ballots",
@@ -102,6 +112,8 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["multi_paxos"],
         letters: ['?', 'P', 'L'],
+        roles: ["follower", "", "proposer in phase 1", "leader"],
+        term: "ballot",
         campaigns: "prepares ballot {}",
         leads: "leads with ballot {}",
         terms: "ballots",
@@ -117,6 +129,8 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["primary_backup"],
         letters: ['?', 'C', 'P'],
+        roles: ["backup", "", "candidate", "primary"],
+        term: "view",
         campaigns: "proposes itself as primary of view {}",
         leads: "becomes the primary of view {}",
         terms: "views",
@@ -132,9 +146,16 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["zab"],
         letters: ['E', 'C', 'L'],
+        roles: [
+            "follower",
+            "looking for a leader",
+            "prospective leader",
+            "leader",
+        ],
         requests_pre_votes: "looks for a leader",
         campaigns: "is elected",
         leads: "is established as leader",
+        term: "epoch",
         terms: "epochs",
         leaders: RAFT.leaders,
         update: RAFT.update,
@@ -195,6 +216,26 @@ impl FamilyWords {
         match self.moves {
             Some(_) => format!("{letter}{}", node.term),
             None => letter.to_string(),
+        }
+    }
+
+    /// Names a role: `backup`.
+    pub fn role_name(&self, role: Role) -> &'static str {
+        let [follower, pre_candidate, candidate, leader] = self.roles;
+        match role {
+            Role::Follower => follower,
+            Role::PreCandidate => pre_candidate,
+            Role::Candidate => candidate,
+            Role::Leader => leader,
+            Role::Recovering => "recovering its disk",
+        }
+    }
+
+    /// Says what the [mark](Self::mark) of a node that is up means: `leader, term 3`.
+    pub fn meaning(&self, role: Role, term: u64) -> String {
+        match self.role_name(role) {
+            name if role == Role::Follower || !self.has_terms() => name.to_owned(),
+            name => format!("{name}, {} {term}", self.term),
         }
     }
 

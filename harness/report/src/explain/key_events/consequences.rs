@@ -12,6 +12,12 @@ use crate::timeline::{gist, overtaker};
 /// The weight of an event that shows how a disputed value has spread, or what a stuck node does.
 const EVIDENCE: f64 = 100.0;
 
+/// The weight of an event that shows where an update of the counterexample went.
+const TRACE: f64 = 85.0;
+
+/// The most disk events that are weighed for one update.
+const DISK_EVENTS_MAX: usize = 5;
+
 /// A shorter value may be part of another text by chance.
 const VALUE_MIN: usize = 4;
 
@@ -58,11 +64,52 @@ impl Scale<'_> {
         self.add_faults_near_lines(&mut weights);
         self.add_disputed_values(&mut weights);
         self.add_last_exchange(&mut weights);
+        self.add_trigger(&mut weights);
+        self.add_traces_of_updates(&mut weights);
         weights
     }
 
+    /// Weighs the message that a node had received last when it crashed, or printed a line of the counterexample.
+    fn add_trigger(&self, weights: &mut BTreeMap<usize, f64>) {
+        let failure = &self.timeline.events[self.failure];
+        let is_quoted =
+            failure.kind == Kind::Log && (failure.is_culprit || value_of(failure).is_some());
+        if is_quoted || failure.kind == Kind::Exit {
+            let cause = self.last_received(self.failure).into_iter().take(1);
+            weights.extend(cause.map(|it| (it, EVIDENCE)));
+        }
+    }
+
+    /// Weighs the first message on each link that passes an update on after its acknowledgement. If a node later loses
+    /// writes, also weighs what it did to its disk during that update.
+    fn add_traces_of_updates(&self, weights: &mut BTreeMap<usize, f64>) {
+        let events = &self.timeline.events[..self.failure];
+        let losses = events.iter().filter(|it| it.kind.is_loss());
+        let losers = BTreeSet::from_iter(losses.map(|it| it.lane));
+
+        for (update, began_ns, ended_ns) in self.spans.iter().take(CULPRITS_FEW) {
+            let at = |at_ns| self.timeline.index_at(at_ns).min(events.len());
+            let during = (at(*began_ns)..at(*ended_ns)).filter(|it| {
+                let event = &events[*it];
+                matches!(event.kind, Kind::Disk | Kind::Name) && losers.contains(&event.lane)
+            });
+
+            let mut links = BTreeSet::new();
+            let later = (at(ended_ns + BURST_NS)..at(ended_ns + REACH_NS as i64)).filter(|it| {
+                let event = &events[*it];
+                event.kind.is_message()
+                    && self.is_between_nodes(event)
+                    && update.is_in(&event.text)
+                    && links.insert((event.lane, event.to))
+            });
+            for index in during.rev().take(DISK_EVENTS_MAX).chain(later) {
+                weights.entry(index).or_insert(TRACE);
+            }
+        }
+    }
+
     /// Weighs the first events of each kind that have a value of the protocol events in the counterexample, and concern
-    /// the nodes that printed those. The message that led to the last of them may have been summarised without it.
+    /// the nodes that printed those.
     fn add_disputed_values(&self, weights: &mut BTreeMap<usize, f64>) {
         let events = &self.timeline.events[..=self.failure];
         let bare = |text: &str| text.replace(char::is_whitespace, "");
@@ -72,10 +119,6 @@ impl Scale<'_> {
         let lanes = BTreeSet::from_iter(culprits.clone().map(|it| it.lane));
         let values = culprits.filter_map(|it| value_of(it).map(bare));
 
-        if value_of(&events[self.failure]).is_some() {
-            let cause = self.last_received(self.failure).into_iter().take(1);
-            weights.extend(cause.map(|it| (it, EVIDENCE)));
-        }
         for value in BTreeSet::from_iter(values.filter(|it| it.len() >= VALUE_MIN)) {
             let mut kinds = BTreeSet::new();
             for (index, event) in events.iter().enumerate() {

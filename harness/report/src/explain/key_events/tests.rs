@@ -194,3 +194,56 @@ fn a_stuck_node_is_shown_with_its_last_exchange() {
 
     assert!(key.contains(&2_900) && key.contains(&2_901), "{key:?}");
 }
+
+#[test]
+fn an_unanswered_request_is_followed_by_the_restart_and_the_last_line() {
+    let mut timeline = timeline_with([
+        (1_000, event(Kind::Request, 2, Some(1), "read x")),
+        (2_000, event(Kind::Remedy, 0, None, "restart n2")),
+        (2_001, event(Kind::Log, 1, None, "starting")),
+        (2_002, event(Kind::Log, 1, None, "waiting for the lock")),
+    ]);
+    (timeline.lanes, timeline.failure) = (vec![String::new(); 3], Some(1_000));
+    timeline.mark_causes();
+
+    let key = key_events(&timeline, &History::default(), &[], None);
+
+    assert!(key.ends_with(&[1_000, 2_000, 2_002]), "{key:?}");
+}
+
+#[test]
+fn an_update_is_followed_to_the_disk_that_loses_it_and_to_a_later_copy() {
+    let request = Event {
+        position: Some(0),
+        ..event(Kind::Request, 2, Some(0), "write x 7")
+    };
+    let response = Event {
+        began: Some(500),
+        ..event(Kind::Response, 0, Some(2), "ok")
+    };
+    let timeline = timeline_with([
+        (500, request),
+        (501, event(Kind::Disk, 0, None, "syncs draft")),
+        (502, response),
+        (700, event(Kind::Message, 0, Some(1), "Append x 7")),
+        (2_500, event(Kind::LostWrite, 0, None, "loses 1 byte")),
+    ]);
+    let update = Update {
+        invoked: 0,
+        words: ["x", "7"].map(String::from).into(),
+    };
+
+    let key = key_events(&timeline, &History::default(), &[update], None);
+
+    assert!(key.contains(&501) && key.contains(&700), "{key:?}");
+}
+
+#[test]
+fn a_crash_comes_with_the_message_before_it() {
+    let mut timeline = timeline_with([]);
+    timeline.events[2_999].kind = Kind::Exit;
+
+    let key = key_events(&timeline, &History::default(), &[], None);
+
+    assert!(key.ends_with(&[2_998, 2_999]), "{key:?}");
+}

@@ -12,6 +12,7 @@
 
 use tribunal_engine::run::events::Standing;
 use tribunal_engine::run::events::words::FamilyWords;
+use tribunal_engine::util::quantity::counted;
 use tribunal_histories::Role;
 
 use super::failure::FailureSteps;
@@ -135,8 +136,16 @@ impl Answer<'_> {
 
         let name = self.name(self.node);
         let committed = ahead.commit_index;
-        Some(format!(
-            "{name} answered at commit index {own}; {other} had committed index {committed} (step {step})"
-        ))
+        Some(if self.words.is_for("raft") {
+            format!(
+                "{name} answered at commit index {own}; {other} had committed index {committed} (step {step})"
+            )
+        } else {
+            let entry = self.words.entries.map_or("slot", |[one, _]| one);
+            let own = counted(own, entry);
+            format!(
+                "{name} answered when it knew {own} to be committed; {other} knew {committed} (step {step})"
+            )
+        })
     }
 }

@@ -7,11 +7,12 @@ use std::fmt::Write;
 
 use maud::{Html, html};
 use tribunal_checkers::Verdict;
-use tribunal_checkers::verdict::{Counterexample, Dependency, Judgement};
+use tribunal_checkers::verdict::{Counterexample, Dependency, DependencyKind, Judgement};
 use tribunal_histories::{History, Value};
 
 use crate::explain::{plain, step};
 use crate::pages::figure::Figure;
+use crate::pages::page::symbols;
 
 const LINE_HEIGHT: usize = 18;
 const LETTER_WIDTH: usize = 8;
@@ -133,6 +134,15 @@ impl<'a> Cycles<'a> {
         (width + MARGIN, top)
     }
 
+    /// Returns the picture with its legend, as a part of a page.
+    pub(crate) fn part(&self) -> Html {
+        let is_used = |kind| self.cycles.iter().flatten().any(|link| link.kind == kind);
+        let used = LEGEND.iter().filter(|(kind, _)| is_used(*kind));
+        let legend = used.map(|(kind, meaning)| (kind.name(), *meaning));
+        let legend = Vec::from_iter([("→", "must come before")].into_iter().chain(legend));
+        html! { div.scrolled { (self.svg()) } (symbols(&legend)) }
+    }
+
     pub fn dot(&self) -> String {
         let mut text = "digraph cycle {\n  node [shape=box, fontname=\"monospace\"];\n".to_owned();
         for invoked in self.transactions {
@@ -158,6 +168,23 @@ fn text((x, y): (usize, usize), text: &str) -> Html {
 fn arrow(path: &str) -> Html {
     html! { path.dependency d=(path) marker-end="url(#tip)" {} }
 }
+
+const LEGEND: [(DependencyKind, &str); 5] = [
+    (
+        DependencyKind::Ww,
+        "the next overwrote its write to this key",
+    ),
+    (DependencyKind::Wr, "the next read its write to this key"),
+    (
+        DependencyKind::Rw,
+        "it missed the write of the next to this key",
+    ),
+    (
+        DependencyKind::Session,
+        "the same client ran the next later",
+    ),
+    (DependencyKind::RealTime, "it ended before the next began"),
+];
 
 /// The colours are those of the page, or black on white in a separate file.
 const STYLE: &str = "\

@@ -18,13 +18,16 @@ use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclude::Findings;
+use tribunal_engine::run::coverage::Operations;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::quantity::{counted, grouped};
-use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
+use tribunal_histories::{History, Operation, Value, ValueId};
 
 use super::{FailureSummary, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
+use crate::explain::{Headline, plain};
 use crate::sentences;
+use crate::summary::outcomes_in_words;
 use crate::timeline::with_names;
 use cycle::Cycles;
 use window::Window;
@@ -126,14 +129,20 @@ struct Drawn {
     facts: Vec<(&'static str, String)>,
 }
 
+/// Returns the page of a history.
 pub fn page(subject: &JudgedHistory<'_>) -> String {
-    let verdict = subject.verdict;
+    page_under(subject, &Headline::of(subject.history, subject.verdict))
+}
+
+/// Returns the page of a history, for which a report already has a headline.
+pub(super) fn page_under(subject: &JudgedHistory<'_>, headline: &Headline) -> String {
+    let (verdict, violated) = (subject.verdict, &headline.violated);
+    let headline = &headline.what;
     let summary = FailureSummary::of(None, subject.history, verdict);
-    let headline = &summary.headline.what;
     let because = sentences::reasons(verdict);
     let body = html! {
         article {
-            @if let Some(cycles) = Cycles::of(subject.history, verdict) { div.scrolled { (cycles.svg()) } }
+            @if let Some(cycles) = Cycles::of(subject.history, verdict) { (cycles.part()) }
             @else { (scene::part(&summary.scene, headline)) }
             (pages::because(because))
             (part(subject, None))
@@ -141,8 +150,8 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
         (load::charts(subject.history))
     };
     let mut facts = facts(subject, &DrawnObject::of(subject));
-    if !summary.headline.violated.is_empty() {
-        facts = format!("{} · {facts}", summary.headline.violated);
+    if !violated.is_empty() {
+        facts = format!("{violated} · {facts}");
     }
     pages::page(
         subject.name,
@@ -178,21 +187,24 @@ fn others(
 
     let drawn = others.iter().take_while(has_room).count();
     html! {
-        @if others.len() > KEYS_AT_A_GLANCE {
-            input.find-key type="search" placeholder="find a key" aria-label="find a key";
-        }
-        @for other in &others[..drawn] {
-            @let key = other.key.as_ref().map_or_else(String::new, Value::to_string);
-            details.key {
-                summary {
-                    "key " (shortened(&key, VALUE_MAX)) ": " (counted(other.operations.len() as u64, "operation"))
-                }
-                (drawing(subject, timeline, other, &MarkedOperations::default(), OPERATIONS_OTHERS_MAX))
+        div.other-keys {
+            @if others.len() > KEYS_AT_A_GLANCE {
+                input.find-key type="search" placeholder="find a key" aria-label="find a key";
             }
-        }
-        @if drawn < others.len() {
-            p.whole {
-                (counted((others.len() - drawn) as u64, "more key")) " with fewer operations, not shown."
+            @for other in &others[..drawn] {
+                @let key = other.key.as_ref().map_or_else(String::new, Value::to_string);
+                @let name = other.key.as_ref().map(plain).unwrap_or_default();
+                details.key data-key=(name) {
+                    summary {
+                        "key " (shortened(&key, VALUE_MAX)) ": " (counted(other.operations.len() as u64, "operation"))
+                    }
+                    (drawing(subject, timeline, other, &MarkedOperations::default(), OPERATIONS_OTHERS_MAX))
+                }
+            }
+            @if drawn < others.len() {
+                p.whole {
+                    (counted((others.len() - drawn) as u64, "more key")) " with fewer operations, not shown."
+                }
             }
         }
     }
@@ -234,14 +246,14 @@ fn drawing(
                     button.ok aria-pressed="true" { "ok: it happened" } " "
                     button.fail aria-pressed="true" { "fail: no effect" } " "
                     button.info aria-pressed="true" { "info: indeterminate" } " "
-                    @if marked.core.is_some() { span.wrong { "not linearizable" } " " }
+                    @if marked.core.is_some() { span.wrong { "the violation" } " " }
                     @if !order.is_empty() {
                         span.order { @if is_wrong { "longest linearization" } @else { "linearization" } }
                     }
                 }
             }
             svg.overview preserveAspectRatio="none" {}
-            p.whole { (window.sentence(object.operations.len())) }
+            p.whole { (window.sentence(subject, object)) }
             div.with-details {
                 div.stage tabindex="0" role="group" aria-label="operations by client, in the order of their events" {
                     svg.names {}
@@ -252,10 +264,11 @@ fn drawing(
             noscript { p.whole { "This picture needs JavaScript." } }
             p.keys {
                 "Time runs to the right, a column for each event; a bar is an operation from its invocation to its completion. "
+                @if marked.core.is_some() { "The dashed line marks the event that completes the violation. " }
                 kbd { "←" } " " kbd { "→" } " previous and next operation · "
                 kbd { "↑" } " " kbd { "↓" } " previous and next client · "
                 kbd { "+" } " " kbd { "−" } ", wheel with " kbd { "Ctrl" } ": closer, farther · "
-                kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
+                kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "PgUp" } " " kbd { "PgDn" } " " kbd { "End" } " · " kbd { "Esc" }
             }
             (pages::data(&data))
             // Objects of other keys are collapsed, and have only few operations here.
@@ -352,21 +365,14 @@ impl<'a> MarkedOperations<'a> {
     }
 }
 
-/// Returns how many operations ended with each outcome, in words.
-pub fn outcomes(operations: OutcomeCounts) -> String {
-    let OutcomeCounts { ok, fail, info } = operations;
-    let [ok, fail, info] = [ok, fail, info].map(grouped);
-    format!("{ok} ok, {fail} fail, {info} info")
-}
-
 fn facts(subject: &JudgedHistory<'_>, object: &DrawnObject) -> String {
     let counts = subject.history.statistics();
     let text = format!(
-        "{}: {} by {}: {}",
+        "{}: {} ({}), model {}",
         subject.name,
         counted(counts.operations.total(), "operation"),
+        outcomes_in_words(Operations::of(subject.history)),
         subject.verdict.checker,
-        outcomes(counts.operations),
     );
     let Some(key) = object.key.as_ref().filter(|key| !key.is_nil()) else {
         return text;
@@ -392,6 +398,10 @@ fn facts_of(subject: &JudgedHistory<'_>, operation: &Operation) -> Vec<(&'static
     let facts = [
         ("invoked with", value(history.value(operation.input))),
         ("returned", value(history.value(operation.output))),
+        (
+            "error",
+            completion.map_or_else(Vec::new, |at| value(history.record(at).error)),
+        ),
         ("lines", lines.map(u32::to_string).collect()),
         ("time", times.collect()),
     ];

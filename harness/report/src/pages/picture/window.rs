@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::states_along;
 use tribunal_engine::run::fault_spans::fault_spans;
-use tribunal_engine::util::quantity::grouped;
+use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, Process};
 
 use super::columns::{column_of, events_of};
 use super::{
     Drawn, DrawnObject, JudgedHistory, MarkedOperations, PictureData, VALUE_MAX, facts_of,
 };
-use crate::explain::{shortened, whole};
+use crate::explain::{plain, shortened, whole};
 
 /// The most earlier operations that are drawn because they had not ended. Crashed ones never end.
 const OPEN_MAX: usize = 100;
@@ -59,13 +59,19 @@ impl Window {
         }
     }
 
-    pub(super) fn sentence(&self, all: usize) -> String {
+    /// Says which operations are drawn.
+    pub(super) fn sentence(&self, subject: &JudgedHistory<'_>, object: &DrawnObject) -> String {
+        let all = object.operations.len();
         let [from, to, number] = [self.from + 1, self.to, all].map(|count| grouped(count as u64));
+        let key = object.key.as_ref().filter(|key| !key.is_nil());
+        let key = key.map(|key| format!(" on key {}", shortened(&plain(key), VALUE_MAX)));
+        let which = format!("{} in {}", key.unwrap_or_default(), subject.name);
+
         if self.operations.len() == all {
-            format!("All {number} operations are shown.")
+            format!("All {}{which}.", counted(all as u64, "operation"))
         } else {
             format!(
-                "Operations {from} to {to} of {number} are shown, with earlier ones that are wrong or still open."
+                "Operations {from} to {to} of {number}{which}, with earlier ones that are wrong or still open."
             )
         }
     }

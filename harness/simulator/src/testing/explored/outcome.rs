@@ -12,10 +12,10 @@ use tribunal_exploration::{Exploration, Progress};
 use tribunal_histories::{Logs, Trace};
 use tribunal_protocols::Cluster;
 use tribunal_protocols::actor::HAS_NO_TIME;
-use tribunal_report::Report;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::table::last_rows;
 use tribunal_report::terminal::{self, Detail};
+use tribunal_report::{NEXT, Report};
 
 use super::search::Test;
 use super::service::ServiceCheck;
@@ -113,10 +113,10 @@ impl Test {
                 "clients",
                 "only `write` and `read`; add other operations with `.client(…)`",
             );
-            report.add_fact("next", "a higher `.states(…)`, or `.duplicates(1)`");
+            report.add_fact(NEXT, "a higher `.states(…)`, or `.duplicates(1)`");
         } else {
             report.add_fact(
-                "next",
+                NEXT,
                 "the same without clients, timeouts and terms, which are then raised for you",
             );
         }

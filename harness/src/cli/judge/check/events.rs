@@ -87,6 +87,9 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
         (report, publisher.path().map(Path::to_owned))
     };
     report.facts.extend(notes(&reading, &check));
+    if report.status.answer() == Answer::Valid {
+        report.facts.push(tribunal_check::coverage::next());
+    }
     if let Some((stored, folder)) = stored.zip(folder) {
         kept(stored.write(&folder));
     }

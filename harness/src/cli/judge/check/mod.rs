@@ -10,7 +10,7 @@ mod stored;
 use std::path::Path;
 
 use maud::html;
-use tribunal_check::{Checked, Outcome, Span, json, report, worst};
+use tribunal_check::{Checked, Outcome, Span, coverage, json, report, worst};
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_histories::file::{self, Draft};
@@ -251,6 +251,9 @@ impl Checker<'_> {
             .exit_code(worst(ended.iter().map(|(_, exit)| *exit)));
 
         report.title = format!("check.{}", args.model);
+        if report.status.answer() == Answer::Valid {
+            report.facts.push(coverage::next());
+        }
         self.publisher.store(&mut report, exit);
         if is_shown {
             show(&args.report, &report);

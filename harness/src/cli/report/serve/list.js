@@ -1,9 +1,10 @@
 "use strict";
-// Filters the list of runs. The filter is part of the address.
+// Filters the list of runs. The filter and the selected runs are part of the address.
 const [filter, compare, count, form] = ["filter", "compare", "count", "runs"].map((id) => document.getElementById(id));
 const runs = [...document.querySelectorAll("tr[class]")];
 const VERDICTS = ["valid", "invalid", "unknown", "error", "running", "unfinished"];
-const selected = () => document.querySelectorAll(":checked").length;
+const boxes = [...document.querySelectorAll("[name=run]")];
+const selected = () => boxes.filter((box) => box.checked);
 
 // A run must match every word. A verdict matches only itself, so `valid` finds no invalid run.
 function show() {
@@ -15,27 +16,27 @@ function show() {
 
   const shown = runs.filter((run) => !run.hidden).length;
   count.textContent = runs.length === 0 ? "There are no runs yet." : shown === 0 ? "No run matches." : `${shown} of ${runs.length}`;
-  compare.disabled = selected() !== 2;
+  compare.disabled = selected().length !== 2;
 }
 
-function restore() {
-  filter.value = new URLSearchParams(location.hash.slice(1)).get("filter") ?? "";
-  show();
-}
-
+const remember = address.register(filter, ["filter", "run"], {
+  save: () => [...filter.value ? [["filter", filter.value]] : [], ...selected().map((box) => ["run", box.value])],
+  load(fields) {
+    filter.value = fields.get("filter") ?? "";
+    for (const box of boxes) box.checked = fields.getAll("run").includes(box.value);
+    show();
+  },
+});
 filter.oninput = () => {
-  const address = new URL(location);
-  address.hash = filter.value && new URLSearchParams({ filter: filter.value });
-  history.replaceState(null, "", address);
   show();
+  remember("typing");
 };
-form.onchange = show;
-window.onhashchange = restore;
-// After Back, the browser restores the checkboxes later than it runs this script.
-window.onpageshow = show;
-restore();
+form.onchange = () => {
+  show();
+  remember();
+};
 
 // While a sweep is running, the page reloads itself, unless the user is typing or selecting.
 if ("running" in form.dataset) {
-  setInterval(() => document.activeElement === filter || selected() > 0 || location.reload(), 4000);
+  setInterval(() => document.activeElement === filter || selected().length > 0 || location.reload(), 4000);
 }

@@ -42,7 +42,7 @@ pub(super) fn page(root: &Path) -> String {
 
 /// Returns the word for a run that has ended. One that could not be made has the answer `unknown`, and an exit code of
 /// `sysexits.h`.
-fn answer_of(verdict: &Json) -> Option<&str> {
+pub(super) fn answer_of(verdict: &Json) -> Option<&str> {
     let answer = verdict["conclusion"]["answer"].as_str()?;
     let is_error = answer == "unknown" && matches!(verdict["exit_code"].as_u64(), Some(64..=78));
     Some(if is_error { "error" } else { answer })

@@ -9,7 +9,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
 @SETUP@      - uses: actions/setup-python@v6
-        with: {python-version: '3.12'}
+        with: {python-version: '3.x'}
       - run: pip install "${TRIBUNAL_WHEEL:?set this repository variable}"
         env:
           TRIBUNAL_WHEEL: ${{ vars.TRIBUNAL_WHEEL }}
