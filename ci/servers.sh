@@ -92,7 +92,7 @@ findings() {
     for subject in ceph dqlite etcd nats/kv openbao ovsdb pysyncobj zookeeper; do
         audit valid $subject --self-test --virtual-time
     done
-    still_fails harness/examples/subjects/{ceph,dqlite,etcd,nats,openbao,zookeeper}/*.txt
+    still_fails harness/examples/subjects/{ceph,dqlite,etcd,nats,zookeeper}/*.txt
     still_fails harness/examples/subjects/{ovsdb,pysyncobj}/regressions/*.txt
 }
 

@@ -1,15 +1,14 @@
 #!/bin/sh
-# usage: node.sh NAME ADDRESS CLUSTER_ADDRESS FIRST_NODE_ADDRESS ENTRIES_TO_KEEP
+# usage: node.sh NAME ADDRESS CLUSTER_ADDRESS FIRST_NODE_ADDRESS
 cat >bao.hcl <<END
 api_addr = "http://$2"
 cluster_addr = "https://$3"
 disable_standby_reads = true
-disable_cache = ${DISABLE_CACHE:-false}
 listener "tcp" { address = "$2", cluster_address = "$3", tls_disable = true }
 seal "static" { current_key_id = "test", current_key = "$(printf %064d 7)" }
 storage "raft" {
   path = "$PWD", node_id = "$1", performance_multiplier = 1, autopilot_reconcile_interval = "3s"
-  snapshot_threshold = $5, snapshot_interval = "1s", trailing_logs = $5
+  snapshot_threshold = 20, snapshot_interval = "1s", trailing_logs = 20
   retry_join { leader_api_addr = "http://$4" }
 }
 END

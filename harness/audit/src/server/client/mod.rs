@@ -315,7 +315,7 @@ impl<'a> Client<'a> {
                     .connections
                     .exchange(&target.address, &request.encode(&target), receive)
                 {
-                    // OpenBao, for example, redirects a request that it has forwarded without getting an answer.
+                    // A server may redirect a request that has already taken effect.
                     Err(error) if error.is_definite && hop > 0 => {
                         return Err(Error::indeterminate(format!(
                             "after a redirect: {}",
