@@ -12,7 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::util::quantity::duration_with_unit;
+use crate::util::quantity::{duration_with_unit, refuse_calendar_units};
 
 /// See the [module](self).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,6 +43,7 @@ impl FromStr for Moment {
         if text == "failure" {
             return Ok(Self::Failure);
         }
+        refuse_calendar_units(text).map_err(|error| error.to_string())?;
         if let Some(time) = duration_with_unit(text) {
             return Ok(Self::Time(time));
         }
@@ -116,5 +117,11 @@ mod tests {
         assert!("2.5".parse::<Moment>().unwrap_err().contains("2.5s"));
         assert!(".5s".parse::<Moment>().unwrap_err().contains("digit"));
         "//".parse::<Moment>().unwrap_err();
+    }
+
+    #[test]
+    fn months_are_neither_a_time_nor_a_pattern() {
+        assert!("5M".parse::<Moment>().unwrap_err().contains("5m"));
+        assert!(matches!("/5M/".parse(), Ok(Moment::Line { .. })));
     }
 }

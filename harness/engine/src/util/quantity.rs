@@ -9,8 +9,13 @@ use bytesize::ByteSize;
 #[error("{0}")]
 pub struct NotAQuantity(String);
 
+/// The units of months and years, which humantime knows.
+const CALENDAR_UNITS: [&str; 8] = ["M", "month", "months", "y", "yr", "yrs", "year", "years"];
+
 /// Parses a duration: `500ms`, `0.5s`, `1m30s`, `5h`. A bare number is seconds.
 pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
+    refuse_calendar_units(text)?;
+
     let bare = text
         .parse()
         .ok()
@@ -22,8 +27,21 @@ pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
 
 /// Parses a duration where a bare number means something else.
 pub fn duration_with_unit(text: &str) -> Option<Duration> {
+    refuse_calendar_units(text).ok()?;
     // humantime lets zero go without a unit.
     humantime::parse_duration(text).ok().filter(|_| text != "0")
+}
+
+/// Refuses a duration in months or years. Whoever writes `5M` means minutes.
+pub fn refuse_calendar_units(text: &str) -> Result<(), NotAQuantity> {
+    let mut units = text.split(|it: char| !it.is_alphabetic());
+    match units.find(|unit| CALENDAR_UNITS.contains(unit)) {
+        Some(unit) if humantime::parse_duration(text).is_ok() => Err(NotAQuantity(format!(
+            "a duration cannot be in months or years; write {} for minutes, or use days (30d)",
+            text.replace(unit, "m")
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Parses a size in memory: `512MiB`, `1.5GiB`, `2GB`. It needs a unit, because nobody means bytes by `512`.
@@ -102,5 +120,23 @@ mod tests {
         assert_eq!(counted(2_000, "key"), "2,000 keys");
         assert_eq!(size(2 << 30), "2 GiB");
         assert_eq!(size(1_500 << 20), "1,500 MiB");
+    }
+
+    #[test]
+    fn months_and_years_are_refused() {
+        for (text, minutes) in [
+            ("5M", "5m"),
+            ("1h30M", "1h30m"),
+            ("2 months", "2 m"),
+            ("1y", "1m"),
+        ] {
+            let why = duration(text).unwrap_err().to_string();
+            assert!(
+                why.contains(&format!("write {minutes} for minutes")),
+                "{why}"
+            );
+            assert_eq!(duration_with_unit(text), None);
+        }
+        assert_eq!(refuse_calendar_units("wrote 5M"), Ok(()));
     }
 }

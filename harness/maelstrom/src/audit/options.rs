@@ -8,6 +8,7 @@ use tribunal_audit::load::Load;
 use tribunal_audit::nodes::Nodes;
 use tribunal_audit::stored::Stored;
 use tribunal_engine::util::parse::seconds;
+use tribunal_engine::util::quantity::refuse_calendar_units;
 use tribunal_session::options::values::{job_count, rate};
 use tribunal_session::options::{LIMITS, SeedOptions, VerdictOptions, WORKLOAD};
 
@@ -158,6 +159,8 @@ impl Stored for Options {
 
 /// Parses a duration. A bare number is milliseconds, as in Maelstrom's `--latency`.
 fn milliseconds(text: &str) -> Result<Duration, String> {
+    refuse_calendar_units(text).map_err(|error| error.to_string())?;
+
     let duration = seconds(text)
         .map_err(|_| "expected a duration such as 10 (milliseconds) or 1s".to_owned())?;
     let is_bare = text.parse::<f64>().is_ok();
@@ -171,6 +174,7 @@ mod tests {
     #[test]
     fn durations_are_parsed_as_in_maelstrom() {
         assert_eq!(milliseconds("2s"), Ok(Duration::from_secs(2)));
+        assert!(milliseconds("5M").unwrap_err().contains("5m"));
         assert_eq!(milliseconds("30"), Ok(Duration::from_millis(30)));
         assert!(milliseconds("soon").is_err());
     }
