@@ -6,6 +6,8 @@ use std::path::Path;
 
 use memchr::{memchr, memchr2};
 
+use super::joined::Joined;
+
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// Returns an input in UTF-8, without its byte-order mark. An input without a mark stays as it is, and invalid UTF-16
@@ -32,14 +34,18 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
     io::read_to_string(utf8(File::open(path)?))
 }
 
-/// Like [`utf8`], for a history or a log, which is read line by line.
+/// Like [`utf8`], for a history or a log, which is read line by line. It may have been joined from several files,
+/// each with its own mark.
 ///
 /// # Errors
 /// When it cannot be read, or its beginning shows that a reader would not find its lines.
 pub fn log<R: BufRead>(mut input: R) -> io::Result<impl BufRead + use<R>> {
     match why_unreadable(input.fill_buf()?) {
         Some(why) => Err(io::Error::new(io::ErrorKind::InvalidData, why)),
-        None => Ok(BufReader::with_capacity(BUFFER_BYTES, utf8(input))),
+        None => Ok(BufReader::with_capacity(
+            BUFFER_BYTES,
+            Joined::new(utf8(input)),
+        )),
     }
 }
 
@@ -89,6 +95,14 @@ mod tests {
                     assert_eq!(text(&bytes, at_once).unwrap(), plain, "{bytes:?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn joined_files_give_the_text_of_one() {
+        let marked = "\u{feff}a\r\n\u{feff}b\r\n";
+        for bytes in [marked.as_bytes().to_vec(), utf16(marked, u16::to_le_bytes)] {
+            assert_eq!(text(&bytes, 1000).unwrap(), "a\r\nb\r\n");
         }
     }
 

@@ -27,6 +27,7 @@ mod error;
 mod guess;
 pub mod jepsen_json;
 pub mod jepsen_log;
+mod joined;
 pub mod jsonl;
 mod layout;
 mod limits;
