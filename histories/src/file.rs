@@ -1,15 +1,16 @@
 //! Writes files, either completely or not at all.
 //!
 //! `write("out/page.html", …)` fills `out/.tribunal-x7Gq2a.part` and renames it. If the disk fills up on the way, the old
-//! page stays as it was, and the draft is removed. A [`Mark`] tells Tribunal's files from those of others.
+//! page stays as it was, and the draft is removed. If a rename cannot replace the page, or would change its owner, the
+//! draft is copied into it. A [`Mark`] tells Tribunal's files from those of others.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
+use std::io::{self, BufWriter, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::os::fd::AsFd;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use tempfile::{Builder, NamedTempFile};
+use tempfile::{Builder, NamedTempFile, SpooledTempFile};
 
 use crate::format::decode;
 
@@ -23,67 +24,109 @@ const LINKS_MAX: usize = 40;
 /// The number of bytes at each end of a file in which a [`Mark`] is looked for.
 const MARK_BYTES: u64 = 64 << 10;
 
+/// The number of bytes that a draft keeps in memory if it cannot be beside its file.
+const SPOOLED_BYTES: usize = 64 << 20;
+
 /// A file that is being written. It gets its name in [`Self::finish`], and is removed if it is dropped before that.
 #[derive(Debug)]
 pub struct Draft {
-    file: BufWriter<NamedTempFile>,
+    file: BufWriter<Storage>,
     path: PathBuf,
 }
 
+/// Where a draft is.
+#[derive(Debug)]
+enum Storage {
+    /// In the folder of its file.
+    Beside(NamedTempFile),
+    /// In memory or in the temporary folder, so it must be copied into its file.
+    Apart(SpooledTempFile),
+}
+
 impl Draft {
-    /// Begins the file that will replace `path`, with the same permissions. A symbolic link stays, and its target is
-    /// replaced.
+    /// Begins the file that will replace `path`, with the same owner and permissions. A symbolic link stays, and its
+    /// target is replaced.
     pub fn new(path: &Path) -> io::Result<Self> {
         let path = follow_links(path)?;
-        let draft = Self::named(Builder::new().prefix(".tribunal-"), &path, READ_WRITE)?;
+        let beside = draft_beside(Builder::new().prefix(".tribunal-"), &path, READ_WRITE);
+        let Ok(old) = fs::metadata(&path) else {
+            return Ok(Self::of(Storage::Beside(beside?), path));
+        };
 
-        if let Ok(old) = fs::metadata(&path) {
-            // A rename would ignore that the file is protected.
-            if old.permissions().readonly() {
-                return Err(io::ErrorKind::PermissionDenied.into());
-            }
-            // Some file systems have no permissions.
-            let _ = fs::set_permissions(draft.file.get_ref().path(), old.permissions());
+        // A rename would ignore that the file is protected.
+        if old.permissions().readonly() {
+            return Err(ErrorKind::PermissionDenied.into());
         }
-        Ok(draft)
+
+        let can_rename = match &beside {
+            Ok(draft) => take_over(draft.as_file(), &old).is_ok(),
+            Err(error) => !forbids_renaming(error),
+        };
+        let storage = if !can_rename && File::options().write(true).open(&path).is_ok() {
+            Storage::Apart(SpooledTempFile::new(SPOOLED_BYTES))
+        } else {
+            Storage::Beside(beside?)
+        };
+        Ok(Self::of(storage, path))
     }
 
     /// Begins a file that others can read as `NAME.part` while it grows.
     pub fn visible(path: &Path) -> io::Result<Self> {
         let name = path.file_name().unwrap_or_default();
-        Self::named(Builder::new().prefix(name).rand_bytes(0), path, READ_WRITE)
+        let draft = draft_beside(Builder::new().prefix(name).rand_bytes(0), path, READ_WRITE)?;
+        Ok(Self::of(Storage::Beside(draft), path.to_owned()))
     }
 
-    fn named(builder: &mut Builder<'_, '_>, path: &Path, mode: u32) -> io::Result<Self> {
-        let builder = builder
-            .suffix(".part")
-            .permissions(Permissions::from_mode(mode));
-        Ok(Self {
-            file: BufWriter::new(builder.tempfile_in(folder_of(path)).map_err(unnamed)?),
-            path: path.to_owned(),
-        })
+    fn of(storage: Storage, path: PathBuf) -> Self {
+        Self {
+            file: BufWriter::new(storage),
+            path,
+        }
     }
 
     /// Gives the file its name.
     pub fn finish(self) -> io::Result<()> {
-        let file = self
-            .file
-            .into_inner()
-            .map_err(|it| unnamed(it.into_error()))?;
-        file.persist(&self.path)?;
-        Ok(())
+        let storage = self.file.into_inner();
+        match storage.map_err(|it| unnamed(it.into_error()))? {
+            Storage::Beside(draft) => match draft.persist(&self.path) {
+                Ok(_) => Ok(()),
+                Err(refused) if forbids_renaming(&refused.error) && self.path.is_file() => {
+                    overwrite(&self.path, refused.file)
+                }
+                Err(failed) => Err(failed.error),
+            },
+            Storage::Apart(draft) => overwrite(&self.path, draft),
+        }
     }
 
-    /// Like [`Self::finish`], but even a power failure leaves either the old file or the new one.
+    /// Like [`Self::finish`], but even a power failure leaves either the old file or the new one, if it can be renamed.
     pub fn finish_durably(mut self) -> io::Result<()> {
         self.flush()?;
-        self.file.get_ref().as_file().sync_data()?;
+        if let Storage::Beside(draft) = self.file.get_ref() {
+            draft.as_file().sync_data()?;
+        }
 
         let folder = File::open(folder_of(&self.path));
         self.finish()?;
         // Not every system can sync a folder.
         let _ = folder.and_then(|it| it.sync_all());
         Ok(())
+    }
+}
+
+impl Write for Storage {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match self {
+            Self::Beside(draft) => draft.write(bytes),
+            Self::Apart(draft) => draft.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        match self {
+            Self::Beside(draft) => draft.flush(),
+            Self::Apart(draft) => draft.flush(),
+        }
     }
 }
 
@@ -95,6 +138,55 @@ impl Write for Draft {
     fn flush(&mut self) -> io::Result<()> {
         self.file.flush().map_err(unnamed)
     }
+}
+
+fn draft_beside(
+    builder: &mut Builder<'_, '_>,
+    path: &Path,
+    mode: u32,
+) -> io::Result<NamedTempFile> {
+    let builder = builder
+        .suffix(".part")
+        .permissions(Permissions::from_mode(mode));
+    builder.tempfile_in(folder_of(path)).map_err(unnamed)
+}
+
+/// Gives a draft the permissions and the owner of the file that it replaces. Fails if it cannot have that owner.
+fn take_over(draft: &File, old: &fs::Metadata) -> io::Result<()> {
+    // Some file systems have no permissions.
+    let _ = draft.set_permissions(old.permissions());
+
+    let new = draft.metadata()?;
+    if (new.uid(), new.gid()) == (old.uid(), old.gid()) {
+        return Ok(());
+    }
+    fchown(draft, Some(old.uid()), Some(old.gid()))
+}
+
+/// Returns whether an error means that a file is a mount point, or that its folder may not be changed.
+fn forbids_renaming(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        ErrorKind::ResourceBusy | ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem
+    )
+}
+
+/// Copies a draft into an existing file.
+fn overwrite(path: &Path, mut draft: impl Read + Seek) -> io::Result<()> {
+    let mut file = File::options().write(true).open(path)?;
+    let (old, new) = (file.seek(SeekFrom::End(0))?, draft.seek(SeekFrom::End(0))?);
+
+    // The file grows first, so that a full disk leaves its old content.
+    if let Err(error) = io::copy(&mut io::repeat(0).take(new.saturating_sub(old)), &mut file) {
+        file.set_len(old)?;
+        return Err(error);
+    }
+
+    file.rewind()?;
+    draft.rewind()?;
+    io::copy(&mut draft, &mut file)?;
+    file.set_len(new)?;
+    file.sync_data()
 }
 
 /// Removes the draft's name from an error, because the user knows only that of the file.
@@ -170,14 +262,9 @@ pub fn create(path: &Path, content: &[u8]) -> io::Result<()> {
     } else {
         READ_WRITE
     };
-    let mut draft = Draft::named(Builder::new().prefix(".tribunal-"), path, mode)?;
-    draft.write_all(content)?;
-
-    let file = draft
-        .file
-        .into_inner()
-        .map_err(|it| unnamed(it.into_error()))?;
-    file.persist_noclobber(path)?;
+    let mut draft = draft_beside(Builder::new().prefix(".tribunal-"), path, mode)?;
+    draft.write_all(content).map_err(unnamed)?;
+    draft.persist_noclobber(path)?;
     Ok(())
 }
 
@@ -274,7 +361,7 @@ impl Mark {
                 "it exists, and is not {} that Tribunal wrote; choose another name, or remove it",
                 self.name
             );
-            return Err(io::Error::new(io::ErrorKind::AlreadyExists, why));
+            return Err(io::Error::new(ErrorKind::AlreadyExists, why));
         }
         Ok(())
     }
@@ -317,9 +404,9 @@ mod tests {
         for path in [&old, &new] {
             let failed = write_with(path, |out| {
                 out.write_all(&[0; 100_000])?;
-                Err(io::ErrorKind::StorageFull.into())
+                Err(ErrorKind::StorageFull.into())
             });
-            assert_eq!(failed.unwrap_err().kind(), io::ErrorKind::StorageFull);
+            assert_eq!(failed.unwrap_err().kind(), ErrorKind::StorageFull);
             update(path, |_| Err(io::Error::other("no"))).unwrap_err();
         }
 
@@ -344,6 +431,23 @@ mod tests {
         write(&link, "protected").unwrap_err();
         create(&link, b"new").unwrap_err();
         assert_eq!(names(folder.path()), ["link", "target"]);
+    }
+
+    #[test]
+    fn a_draft_that_is_apart_is_copied_into_its_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("mounted");
+        write(&path, "first").unwrap();
+        let before = path.metadata().unwrap();
+
+        for text in ["a longer text", "short", ""] {
+            let mut draft = Draft::of(Storage::Apart(SpooledTempFile::new(8)), path.clone());
+            draft.write_all(text.as_bytes()).unwrap();
+            draft.finish_durably().unwrap();
+
+            assert_eq!(fs::read_to_string(&path).unwrap(), text);
+            assert!(is_same(&before, &path.metadata().unwrap()));
+        }
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Every command that writes or deletes, among the files of others and on a full disk.
 
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt, chown, symlink};
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::Value;
 use tribunal_test_needs::needs;
@@ -10,7 +11,7 @@ use tribunal_test_support::on_two_threads;
 
 use super::{contents, run_limited};
 use crate::audit::file::file;
-use crate::support::invocation::Place;
+use crate::support::invocation::{Ended, Place};
 
 const SKEW: &str = "\
 {:type :invoke :f :txn :value [[:r 1 nil] [:append 2 1]] :process 0}
@@ -156,6 +157,46 @@ fn standard_output_is_an_output_too() {
         log.starts_with("earlier\n<?xml") && log.contains("✗ INVALID"),
         "{log}"
     );
+}
+
+#[needs(shell, namespaces)]
+#[test]
+fn an_output_may_be_mounted_into_a_container() {
+    let read_only = "mount --bind box box && mount -o remount,bind,ro box";
+    for folder in [":", read_only] {
+        let place = place();
+        fs::create_dir(place.path().join("box")).unwrap();
+        place.write("box/inner", "");
+        place.write("outer", "");
+
+        let check = "check skew.edn -m txn-list-append --junit box/inner";
+        let script = format!("{folder} && mount --bind outer box/inner && exec \"$0\" {check}");
+        let output = Command::new("unshare")
+            .args(["-rm", "sh", "-c", &script, env!("CARGO_BIN_EXE_tribunal")])
+            .current_dir(place.path())
+            .output();
+
+        let ended = Ended::from(output.unwrap()).with(1);
+        assert!(place.read("outer").contains("<failure "), "{ended:?}");
+        assert_eq!(contents(&place.path().join("box")).len(), 1);
+    }
+}
+
+#[needs(root)]
+#[test]
+fn an_output_keeps_its_owner() {
+    let place = place();
+    let path = place.path().join("junit.xml");
+    place.write("junit.xml", "");
+    chown(&path, Some(1000), Some(1001)).unwrap();
+
+    place
+        .run("check skew.edn -m txn-list-append --junit junit.xml")
+        .with(1);
+
+    let file = path.metadata().unwrap();
+    assert_eq!((file.uid(), file.gid()), (1000, 1001));
+    assert!(place.read("junit.xml").contains("<failure "));
 }
 
 #[needs(shell, ptrace)]
