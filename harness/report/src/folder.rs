@@ -12,8 +12,9 @@
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use chrono::SecondsFormat;
+use chrono::{DateTime, SecondsFormat};
 use maud::Html;
 use quick_junit::TestCase;
 use serde::{Deserialize, Serialize};
@@ -342,23 +343,33 @@ pub fn check_version(folder: &Path) -> Result<(), Failure> {
     record.map_or(Ok(()), |record| refuse_newer::<VERSION>(record))
 }
 
-/// Returns whether Tribunal has created a folder for a run. Other tools call their files `run.json` too.
-pub fn is_run(folder: &Path) -> bool {
-    #[derive(Deserialize)]
-    #[expect(dead_code, reason = "only the presence of the fields matters")]
-    struct Signature {
-        tool_version: String,
-        command: Vec<String>,
-        config: Value,
-        host: String,
-        started: String,
-        complete: bool,
-        runs: u64,
-    }
+/// The fields that each of Tribunal's `run.json` has. Other tools have files of that name too.
+#[derive(Deserialize)]
+#[expect(dead_code, reason = "only the presence of most fields matters")]
+struct Signature {
+    tool_version: String,
+    command: Vec<String>,
+    config: Value,
+    host: String,
+    started: String,
+    complete: bool,
+    runs: u64,
+}
 
-    let path = folder.join("run.json");
-    path.is_file()
-        && fs::read(path).is_ok_and(|it| serde_json::from_slice::<Signature>(&it).is_ok())
+fn signature(folder: &Path) -> Option<Signature> {
+    let path = Some(folder.join("run.json")).filter(|it| it.is_file())?;
+    serde_json::from_slice(&fs::read(path).ok()?).ok()
+}
+
+/// Returns whether Tribunal has created a folder for a run.
+pub fn is_run(folder: &Path) -> bool {
+    signature(folder).is_some()
+}
+
+/// Returns when the run in a folder began. Unlike the folder's name and times, that survives a move or a copy.
+pub fn start_of(folder: &Path) -> Option<SystemTime> {
+    let started = DateTime::parse_from_rfc3339(&signature(folder)?.started);
+    started.ok().map(SystemTime::from)
 }
 
 /// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.

@@ -7,7 +7,7 @@ use std::{fs, io};
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::{LATEST, is_link_to_run};
 use tribunal_report::exit::{Exit, Failure};
-use tribunal_report::folder::{is_in_use, is_run};
+use tribunal_report::folder::{is_in_use, is_run, start_of};
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
 use tribunal_session::files::read_json;
@@ -57,8 +57,7 @@ fn test_folders(out: &Path) -> Vec<PathBuf> {
     folders
 }
 
-/// Returns the directories of runs in a folder and in those of its tests, newest first. Their names begin with their
-/// times.
+/// Returns the directories of runs in a folder and in those of its tests, newest first.
 pub(crate) fn runs(out: &Path) -> Result<Vec<PathBuf>, Failure> {
     let mut runs = Vec::new();
     for folder in test_folders(out).iter().map(PathBuf::as_path).chain([out]) {
@@ -66,23 +65,17 @@ pub(crate) fn runs(out: &Path) -> Result<Vec<PathBuf>, Failure> {
     }
 
     runs.retain(|it| is_run(it));
-    runs.sort_by_cached_key(|it| {
-        let modified = it.metadata().and_then(|it| it.modified()).ok();
-        Reverse((it.file_name().map(ToOwned::to_owned), modified))
-    });
+    sort_newest_first(&mut runs);
     Ok(runs)
+}
+
+pub(crate) fn sort_newest_first(runs: &mut [PathBuf]) {
+    runs.sort_by_cached_key(|run| Reverse((start_of(run), run.clone())));
 }
 
 /// Returns the run that commands use by default. That is `out/latest`, even if it does not exist, unless tests have run
 /// since. Then it is the newest run of a test, and a failing test comes before the others.
 pub(crate) fn latest_run(out: &Path) -> PathBuf {
-    let time = |link: &Path| {
-        link.symlink_metadata()
-            .ok()
-            .filter(|_| link.is_dir())?
-            .modified()
-            .ok()
-    };
     let has_failures = |run: &Path| entries(&run.join("failures")).is_ok_and(|it| !it.is_empty());
 
     let link = out.join(LATEST);
@@ -94,8 +87,8 @@ pub(crate) fn latest_run(out: &Path) -> PathBuf {
 
     let of_tests = test_folders(out).into_iter().map(|it| it.join(LATEST));
     of_tests
-        .filter(|run| time(run) > time(&link))
-        .max_by_key(|run| (has_failures(run), time(run)))
+        .filter(|run| start_of(run) > start_of(&link))
+        .max_by_key(|run| (has_failures(run), start_of(run)))
         .inspect(|run| note(&format!("note: using {}", run.display())))
         .unwrap_or(link)
 }

@@ -85,9 +85,8 @@ pub(crate) fn run_or_failure(argument: Option<&Path>, out: &Path) -> PathBuf {
         return argument.to_owned();
     }
 
-    // The name of a run begins with its time.
     let mut runs = subfolders(out);
-    runs.sort_by(|one, other| other.cmp(one));
+    super::clean::sort_newest_first(&mut runs);
     let failure_of =
         |run: PathBuf| Some(run.join("failures").join(argument)).filter(|it| it.is_dir());
     let failures = Vec::from_iter(runs.into_iter().chain([latest()]).filter_map(failure_of));

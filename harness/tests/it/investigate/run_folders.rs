@@ -94,3 +94,17 @@ fn the_runs_of_tests_are_replayed_and_cleaned() {
     );
     assert!(!place.path().join("target/tribunal/test_a").exists());
 }
+
+#[test]
+fn a_renamed_run_keeps_its_age() {
+    let place = Place::with("h.jsonl", WRITE);
+    let renamed = place.path().join("target/tribunal/bug-123");
+    place.run("check h.jsonl -m register").with(0);
+    fs::rename(place.latest().canonicalize().unwrap(), &renamed).unwrap();
+
+    place.run_all(
+        "0 check h.jsonl -m cas-register
+         0 clean --keep 1 => removed 1 run",
+    );
+    assert!(place.latest().exists() && !renamed.exists());
+}
