@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use regex_lite::Regex;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::format::{
-    self, Alternatives, Control, EDN_COMMENT, Hints, LoadError, ReadError, Reading, Rereading,
-    decode,
+    self, Alternatives, CannotWrite, Control, EDN_COMMENT, Hints, LoadError, ReadError, Reading,
+    Rereading, decode,
 };
 use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded, file};
 use tribunal_report::exit::Failure;
@@ -242,9 +242,25 @@ fn reports_of_clients(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Returns the format that a file's name suggests.
-pub fn format_of_name(path: &Path) -> Option<Format> {
-    Format::of_extension(path.extension()?.to_str()?)
+/// Returns the format in which a file with this name is written. Refuses a name that promises other content.
+fn format_of_name(path: &Path) -> Result<Format, Failure> {
+    let extension = path
+        .extension()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .to_lowercase();
+    let why = match Format::of_extension(&extension) {
+        Some(format) if format.is_written() => return Ok(format),
+        Some(format) => CannotWrite::OnlyRead(format).to_string(),
+        None if ["gz", "zst"].contains(&&*extension) => {
+            "histories are written without compression".to_owned()
+        }
+        None => return Ok(Format::Jsonl),
+    };
+    Err(Failure::usage(format!(
+        "{}: {why}; choose another name, or a format with --to",
+        path.display()
+    )))
 }
 
 pub struct HistoryOutput {
@@ -256,12 +272,11 @@ pub struct HistoryOutput {
 impl HistoryOutput {
     /// Returns an output to a file, or to standard output for `-`. If no format is given, the file's name decides, and
     /// the default is JSON Lines.
-    pub fn new(path: &Path, format: Option<Format>) -> Self {
-        let named = format_of_name(path).filter(|format| format.is_written());
-        Self {
+    pub fn new(path: &Path, format: Option<Format>) -> Result<Self, Failure> {
+        Ok(Self {
             file: (path.as_os_str() != "-").then(|| path.to_owned()),
-            format: format.or(named).unwrap_or(Format::Jsonl),
-        }
+            format: format.map_or_else(|| format_of_name(path), Ok)?,
+        })
     }
 
     /// Passes a writer to `write`, and completes the output. `origin` is the format that defines the meaning of the

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use tribunal_check::files::{self, HistoryOutput, Torn, format_of_name};
+use tribunal_check::files::{self, HistoryOutput, Torn};
 use tribunal_check::options::{ORDERS, PROCESS_REUSES};
 use tribunal_check::{out_of_order, require_one_verdict};
 use tribunal_engine::util::quantity::counted;
-use tribunal_histories::format::{CannotWrite, Column, Hints, Reading};
+use tribunal_histories::format::{Column, Hints, Reading};
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse, Value};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
@@ -74,6 +74,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+    let output = HistoryOutput::new(&args.output, args.to)?;
     let options = BuildOptions {
         process_reuse: args.process_reuse,
         order: args.sort,
@@ -99,18 +100,6 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     require_one_verdict(&reading, &alternatives).map_err(at)?;
 
     let Reading { loaded, mapping } = reading;
-    if let (None, Some(named)) = (args.to, format_of_name(&args.output))
-        && !named.is_written()
-    {
-        return Err(Failure::usage(format!(
-            "{}: {}; choose another format with --to",
-            args.output.display(),
-            CannotWrite::OnlyRead(named)
-        ))
-        .into());
-    }
-
-    let output = HistoryOutput::new(&args.output, args.to);
     let history = &loaded.history;
     // Only EDN distinguishes keywords from texts, and sets from lists.
     if output.format != Format::Edn

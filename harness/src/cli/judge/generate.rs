@@ -145,7 +145,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         seed: args.seed,
         ..Synthesis::new(args.model, args.ops)
     };
-    let output = HistoryOutput::new(&args.output, args.to);
+    let output = HistoryOutput::new(&args.output, args.to)?;
     interrupt::listen()?;
     let mut progress = Progress::without_end(args.quiet);
     let mut invoked = 0;

@@ -116,6 +116,19 @@ fn an_output_replaces_only_an_earlier_one() {
 }
 
 #[test]
+fn a_history_has_the_format_that_its_name_promises() {
+    let place = place();
+    place.run_all(
+        "64 generate -o g.csv => read-only format
+         64 generate -o g.CSV => read-only format
+         64 generate -o g.edn.gz => without compression
+         64 convert skew.edn g.csv => read-only format
+         0 generate -o g.json --to jsonl",
+    );
+    assert!(!place.path().join("g.csv").exists());
+}
+
+#[test]
 fn an_output_never_replaces_an_input() {
     let place = place();
     place.run_all(
