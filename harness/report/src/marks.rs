@@ -53,3 +53,19 @@ pub const MAN_PAGE: Mark = Mark {
     name: "a man page",
     forms: &[(".", "\n.TH tribunal")],
 };
+
+/// The status of a thread says that it has no floating-point registers, and yet the next note has them. Linux's own
+/// core files never have that. The forms are those for x86-64, whose header also rules out gdb's, and for arm64.
+pub const CORE: Mark = Mark {
+    name: "a core file",
+    forms: &[
+        (
+            "\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x04\0>\0\x01\0\0\0\0\0\0\0\0\0\0\0@\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
+            "\0\0\0\0\0\0\0\0\x05\0\0\0\0\x02\0\0\x02\0\0\0CORE",
+        ),
+        (
+            "\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x04\0",
+            "\0\0\0\0\0\0\0\0\x05\0\0\0\x10\x02\0\0\x02\0\0\0CORE",
+        ),
+    ],
+};

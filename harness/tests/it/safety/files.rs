@@ -212,6 +212,28 @@ fn an_output_keeps_its_owner() {
     assert!(place.read("junit.xml").contains("<failure "));
 }
 
+#[needs(ptrace)]
+#[test]
+fn a_core_file_replaces_only_an_earlier_one() {
+    let place = place();
+    place.run(
+        "audit subject.toml --virtual-time --faults none --time-limit 1 --seed 0 --shrink off",
+    );
+    add_foreign(&place, "n1.core other.core");
+
+    let replay = "replay --at 0.5s --core";
+    place
+        .run(replay)
+        .with(64)
+        .says("cannot write n1.core: it exists");
+    assert_eq!(place.read("n1.core"), foreign("n1.core"));
+
+    fs::remove_file(place.path().join("n1.core")).unwrap();
+    for _ in 0..2 {
+        place.run(replay).with(0).says("wrote n1.core");
+    }
+}
+
 #[needs(shell, ptrace)]
 #[test]
 fn no_command_changes_the_files_of_others() {

@@ -1,5 +1,6 @@
 //! `tribunal replay --at MOMENT`: stops an audit in virtual time for gdb, a core file or a command.
 
+use std::fs;
 use std::path::Path;
 
 use tribunal_audit::world::{self, Inspected, Progress, Request, Target};
@@ -8,6 +9,7 @@ use tribunal_engine::util::moment::Moment;
 use tribunal_engine::util::quantity::counted;
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::note;
+use tribunal_session::files::outputs;
 use tribunal_session::interrupt;
 
 // A doc comment would replace the description of the command.
@@ -76,6 +78,10 @@ impl InspectArgs {
             parameters,
         };
 
+        if self.core {
+            check_cores(request.node)?;
+        }
+
         interrupt::listen()?;
         let tell = |progress| describe(progress).iter().for_each(|line| note(line));
         match world::inspect(folder, &request, &tell, &interrupted)? {
@@ -94,6 +100,30 @@ impl InspectArgs {
         }
         Ok(Exit::Valid)
     }
+}
+
+/// Checks that the core file of this node, or those of all nodes, would replace only earlier ones.
+fn check_cores(node: Option<&str>) -> Result<(), Failure> {
+    // A node in a group has a second name, but its file has the numbered one.
+    let is_numbered = |name: &str| {
+        name.strip_prefix('n')
+            .is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let only = node.filter(|name| is_numbered(name));
+
+    let here = Path::new(".");
+    for entry in fs::read_dir(here)
+        .map_err(Failure::cannot("read", here))?
+        .flatten()
+    {
+        let file = entry.file_name();
+        if let Some(name) = file.to_str().and_then(|it| it.strip_suffix(".core"))
+            && only.map_or(is_numbered(name), |only| only == name)
+        {
+            outputs::check(Path::new(&file), outputs::CORE, [])?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the lines for the user. They go to standard error, because standard output is that of `--exec`.
