@@ -28,6 +28,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.group == 'audits'
       - run: ci/nightly.sh ${{ matrix.group }}
+      # GitHub refuses to upload some names that the files of nodes may have, such as those with a colon.
+      - run: tar czf nightly.tar.gz target/nightly
+        if: failure()
       - uses: actions/upload-artifact@v7
         if: failure()
-        with: {name: '${{ matrix.group }}', path: target/nightly}
+        with: {name: '${{ matrix.group }}', path: nightly.tar.gz}

@@ -37,11 +37,17 @@ runs:
       env:
         NAME: tribunal-${{ github.job }}-${{ strategy.job-index }}
       run: echo "name=$("$GITHUB_ACTION_PATH/artifact.sh" "$NAME")" >>"$GITHUB_OUTPUT"
+    # GitHub refuses to upload some names that the files of nodes may have, such as those with a colon.
+    - if: always()
+      shell: bash
+      run: |
+        rm -f "$RUNNER_TEMP/tribunal.tar.gz"
+        if [ -d target/tribunal ]; then
+          tar czf "$RUNNER_TEMP/tribunal.tar.gz" target/tribunal
+        fi
     - if: always()
       uses: actions/upload-artifact@v7
       with:
         name: ${{ steps.artifact.outputs.name }}
-        path: |
-          target/tribunal
-          !target/tribunal/latest
+        path: ${{ runner.temp }}/tribunal.tar.gz
         if-no-files-found: ignore

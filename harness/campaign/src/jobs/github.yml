@@ -28,9 +28,12 @@ jobs:
           for shard in $(seq ${{ matrix.job }} {jobs} {last}); do
             tribunal campaign run-shard "$CAMPAIGN" "$shard"
           done
+      # GitHub refuses to upload some names that the files of nodes may have, such as those with a colon.
+      - run: tar czf shards-${{ matrix.job }}.tar.gz -C "$CAMPAIGN" shards
+        if: always()
       - uses: actions/upload-artifact@v7
         if: always()
-        with: {name: 'shards-${{ matrix.job }}', path: '${{ env.CAMPAIGN }}/shards'}
+        with: {name: 'shards-${{ matrix.job }}', path: 'shards-${{ matrix.job }}.tar.gz'}
   merge:
     needs: shards
     if: always()
@@ -44,5 +47,8 @@ jobs:
             cargo install --locked --git "${TRIBUNAL_GIT_URL:?set this repository variable or TRIBUNAL_WHEEL}" tribunal
           fi
       - uses: actions/download-artifact@v8
-        with: {pattern: 'shards-*', path: '${{ env.CAMPAIGN }}/shards', merge-multiple: true}
+        with: {pattern: 'shards-*', path: '${{ runner.temp }}/shards', merge-multiple: true}
+      - run: |
+          mkdir -p "$RUNNER_TEMP/shards"
+          find "$RUNNER_TEMP/shards" -name '*.tar.gz' -exec tar xzf {} -C "$CAMPAIGN" \;
       - run: tribunal campaign merge "$CAMPAIGN"

@@ -23,6 +23,11 @@ fn every_project_has_a_valid_subject_file() {
             workflow.matches('@').count(),
             workflow.matches("@v").count()
         );
+        // GitHub would refuse a folder that has a name with a colon.
+        assert!(
+            workflow.contains("tar czf tribunal.tar.gz ")
+                && workflow.contains("path: tribunal.tar.gz}")
+        );
     }
 }
 

@@ -16,6 +16,9 @@ jobs:
       # Virtual time needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: @BUILD@tribunal audit subject.toml --virtual-time --runs 200
+      # GitHub refuses to upload some names that the files of nodes may have, such as those with a colon.
+      - run: tar czf tribunal.tar.gz target/tribunal
+        if: failure()
       - uses: actions/upload-artifact@v7
         if: failure()
-        with: {name: tribunal, path: target/tribunal}
+        with: {name: tribunal, path: tribunal.tar.gz}
