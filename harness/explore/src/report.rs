@@ -15,6 +15,7 @@ use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report};
 use tribunal_session::Invocation;
+use tribunal_session::files::outputs;
 use tribunal_session::interrupt::unless_interrupted;
 use tribunal_session::invocation::CommandLine;
 use tribunal_session::outcome::Summary;
@@ -63,11 +64,12 @@ impl<'a> Violation<'a> {
         }
     }
 
-    /// Writes the trace to a file, with a page beside it. Returns the files that were written.
-    fn copy_to(&self, output: &Path) -> Vec<Fact> {
+    /// Writes the trace to a file, with a page beside it. Returns the files that were written, and leaves errors to
+    /// `handle`.
+    fn copy_to(&self, output: &Path, handle: fn(Result<(), Failure>) -> Option<()>) -> Vec<Fact> {
         let mut files = Vec::new();
         if let Some(trace) = self.trace()
-            && kept(write_trace(output, trace)).is_some()
+            && handle(write_trace(output, trace)).is_some()
         {
             files.push(Fact::new("trace", output.display()));
         }
@@ -76,7 +78,7 @@ impl<'a> Violation<'a> {
         let page = output.with_extension("html");
         if let Self::InSearch(replay, _) = self
             && output.extension().is_some_and(|name| name == "jsonl")
-            && kept(replay.draw(&page)).is_some()
+            && handle(replay.draw(&page)).is_some()
         {
             files.push(Fact::new("page", page.display()));
         }
@@ -154,9 +156,11 @@ impl<'a> Reporter<'a> {
 
     /// Writes a violation to `--output`, or to the run folder. Returns the files that were written.
     fn copy(&self, violation: &Violation<'_>) -> Vec<Fact> {
-        let default = || Some(self.publisher.path()?.join(TRACE_FILE));
-        let output = self.options.output.clone().or_else(default);
-        output.map_or_else(Vec::new, |it| violation.copy_to(&it))
+        match (&self.options.output, self.publisher.path()) {
+            (Some(output), _) => violation.copy_to(output, outputs::defer_error),
+            (None, Some(folder)) => violation.copy_to(&folder.join(TRACE_FILE), kept),
+            (None, None) => Vec::new(),
+        }
     }
 
     /// Explains a violation, and stores it in the run folder.

@@ -246,7 +246,7 @@ pub fn publish(
         None => ending.junit_xml(report),
     };
     if let Some(file) = &args.junit {
-        outputs::warn_unless_written(outputs::write(file, outputs::JUNIT, &junit));
+        outputs::defer_error(outputs::write(file, outputs::JUNIT, &junit));
     }
     if args.message_format == MessageFormat::Json {
         lines.iter().for_each(|line| print(line));

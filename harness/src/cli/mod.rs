@@ -147,7 +147,8 @@ pub(crate) fn reporting_errors(
 ) -> Exit {
     panics::report();
     tribunal_report::build::COMMIT.get_or_init(|| env!("BUILD_COMMIT"));
-    work(&mut format).unwrap_or_else(|error| errors::report(&error, format))
+    outputs::require_written(work(&mut format))
+        .unwrap_or_else(|error| errors::report(&error, format))
 }
 
 /// Runs a command. Sets the `format` of errors once the arguments and the profile have been read.

@@ -32,8 +32,8 @@ use tribunal_report::progress::{Progress, note};
 use tribunal_report::{Checked, sentences};
 
 use super::{RUNS, Session};
-use crate::files::corpus;
 use crate::files::status::StatusFile;
+use crate::files::{corpus, outputs};
 use crate::invocation::GUIDED;
 
 /// A search ends after this many runs if nothing has worked in any of them.
@@ -120,7 +120,7 @@ impl Listener for Observer<'_> {
                 self.progress = Progress::without_end(answer.quiet);
                 self.events.flush();
                 if let (Some(path), Some(searched)) = (&self.command.corpus, &swept.searched) {
-                    kept(corpus::write(path, &searched.corpus));
+                    outputs::defer_error(corpus::write(path, &searched.corpus));
                 }
             }
             Phase::InvestigationBegan(run) => {

@@ -9,6 +9,7 @@ use tribunal_engine::util::parse::seconds;
 use tribunal_live::plan::LivePlan;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
+use tribunal_session::files::outputs;
 use tribunal_session::options::values::job_count;
 use tribunal_session::options::{SeedOptions, VerdictOptions};
 use tribunal_session::sweep::{RUNS, Session};
@@ -125,7 +126,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
         let session = Session::begin(&args.verdict, name, plans[0].protocol.name, resolved)?;
         let exit = session.run(&erased(&subjects), &what, &seeds, &options)?;
-        subjects.into_iter().try_for_each(Exporting::finish)?;
+        outputs::defer_error(subjects.into_iter().try_for_each(Exporting::finish));
         return Ok(exit);
     }
 

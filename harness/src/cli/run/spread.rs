@@ -69,12 +69,10 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if let Some(path) = &args.plot {
         let nothing =
             || Failure::usage("there is nothing to plot; measure anti-entropy or fan-out");
-        outputs::write(
-            path,
-            outputs::PLOT,
-            &plot::svg(&outcome.rows).ok_or_else(nothing)?,
-        )?;
-        report.add_link("plot", path.display());
+        let svg = plot::svg(&outcome.rows).ok_or_else(nothing)?;
+        if outputs::defer_error(outputs::write(path, outputs::PLOT, &svg)).is_some() {
+            report.add_link("plot", path.display());
+        }
     }
 
     let exit = unless_interrupted(verdict);

@@ -52,17 +52,32 @@ fn a_verdict_outlives_a_full_disk() {
 }
 
 #[test]
-fn files_that_cannot_be_written_change_no_verdict() {
+fn an_output_that_cannot_be_written_is_an_error_but_hides_no_verdict() {
     let place = place();
     let check = "check bad.jsonl --model register";
     let small = "explore raft --terms 1 --timeouts 1 --grain exchanges";
     for (command, code, answer) in [
         (format!("{check} --html no/folder.html"), 1, "✗ INVALID"),
         (format!("{check} --junit no/folder.xml"), 1, "✗ INVALID"),
-        (format!("{small} --junit no/folder.xml"), 0, "✓ VALID"),
+        (
+            format!("{check} --expect invalid --html no/folder.html"),
+            74,
+            "✗ INVALID",
+        ),
+        (
+            "replay S-R5-3-RF4 --html no/folder.html".to_owned(),
+            1,
+            "✗ INVALID",
+        ),
+        (
+            format!("{} --expect invalid -o bad.jsonl/trace", INVALID[4]),
+            74,
+            "✗ INVALID",
+        ),
+        (format!("{small} --junit no/folder.xml"), 74, "✓ VALID"),
     ] {
         let ended = place.run(&command).with(code);
-        assert!(ended.err.contains("cannot write "), "{}", ended.err);
+        assert!(ended.err.contains("error: cannot "), "{}", ended.err);
         assert!(ended.out.starts_with(answer), "{}", ended.out);
     }
 }

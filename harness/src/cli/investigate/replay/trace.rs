@@ -18,7 +18,7 @@ use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explanation::is_doubtful;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
-use tribunal_session::files::TRACE_FILE;
+use tribunal_session::files::{TRACE_FILE, outputs};
 use tribunal_session::publish::Publisher;
 use tribunal_simulator::options::{Runtime, SimulationOptions};
 
@@ -111,8 +111,9 @@ pub(super) fn replay(
             .links
             .extend(commands.map(|command| Fact::new("after a fix", command)));
     }
-    if let Some(page) = &args.html {
-        replay.draw(page)?;
+    if let Some(page) = &args.html
+        && outputs::defer_error(replay.draw(page)).is_some()
+    {
         report.add_link("page", page.display());
     }
     for comparison in [Some(compare_with_recording(&replay)), comparison]

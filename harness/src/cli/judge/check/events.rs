@@ -15,7 +15,7 @@ use tribunal_report::directory::kept;
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::summary::events;
-use tribunal_report::{Checked, Fact, Report, junit, pages};
+use tribunal_report::{Checked, Fact, Report, pages};
 use tribunal_session::files::outputs;
 use tribunal_session::interrupt;
 use tribunal_session::publish::Publisher;
@@ -49,10 +49,7 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
                 failure.exit,
             ));
         }
-        Err(failure) => {
-            store_error(publisher, &title, &failure);
-            return Err(failure.into());
-        }
+        Err(failure) => return Err(failure.into()),
     };
 
     let (coverage, files) = (&reading.coverage, reading.files());
@@ -94,7 +91,7 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
         kept(stored.write(&folder));
     }
 
-    publish(publisher, report, &reading, &verdict, args)
+    Ok(publish(publisher, report, &reading, &verdict, args))
 }
 
 fn publish(
@@ -103,19 +100,17 @@ fn publish(
     reading: &Reading,
     verdict: &Verdict,
     args: &Args,
-) -> anyhow::Result<Exit> {
+) -> Exit {
     let coverage = &reading.coverage;
     let checked = coverage.rules().filter(|(_, count)| *count > 0);
     report.checked = checked
         .map(|(rule, _)| Checked::of(rule.property))
         .collect();
     if let Some(page) = &args.html {
-        outputs::write(
-            page,
-            outputs::PAGE,
-            &pages::html::render(&report, &publisher.extra),
-        )?;
-        report.add_link("page", page.display());
+        let text = pages::html::render(&report, &publisher.extra);
+        if outputs::defer_error(outputs::write(page, outputs::PAGE, &text)).is_some() {
+            report.add_link("page", page.display());
+        }
     }
 
     let line = json_line(&reading.files(), &report, reading);
@@ -128,16 +123,8 @@ fn publish(
     };
     let exit = publisher.finish(report, exit);
 
-    outputs::warn_unless_written(super::write_evidence(args, &[line]));
-    Ok(exit)
-}
-
-/// Writes an error to the run folder and to the JUnit file. The caller prints it.
-fn store_error(mut publisher: Publisher<'_>, title: &str, failure: &Failure) {
-    let why = failure.to_string();
-    publisher.cases = Some(vec![junit::judged(title, Answer::Unknown, &why, "")]);
-    publisher.json = Some(Vec::new());
-    publisher.store(&mut Report::new(title, Status::Error, why), failure.exit);
+    outputs::defer_error(super::write_evidence(args, &[line]));
+    exit
 }
 
 /// Returns those of [`FLAGS`] that were given, as `check.json` stores them.

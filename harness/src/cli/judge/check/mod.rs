@@ -179,11 +179,7 @@ impl Checker<'_> {
         let is_small = checked.loaded.history.len() <= DRAWN_EVENTS_MAX;
         let has_statistics = is_small || args.report.verbose || args.report.junit.is_some();
         let mut report = report::of_file(path, outcome, args, has_statistics);
-        report.links.extend(
-            outputs::warn_unless_written(draw(args, path, checked))
-                .into_iter()
-                .flatten(),
-        );
+        report.links.extend(draw(args, path, checked));
         self.store(path, &mut report, is_small);
         report
     }
@@ -258,7 +254,7 @@ impl Checker<'_> {
         if is_shown {
             show(&args.report, &report);
         }
-        outputs::warn_unless_written(write_evidence(args, &self.evidence_lines));
+        outputs::defer_error(write_evidence(args, &self.evidence_lines));
         if args.report.message_format == MessageFormat::Json && !args.follow {
             print(&json::summary(ended, exit));
         }
@@ -268,7 +264,7 @@ impl Checker<'_> {
 
 /// Writes the requested pictures: of the history, and of the cycle that violates an isolation level. Returns links to
 /// them.
-fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failure> {
+fn draw(args: &Args, path: &Path, checked: &Checked) -> Vec<Fact> {
     let (history, verdict) = (&checked.loaded.history, &checked.verdict);
     let mut links = Vec::new();
     if let Some(page) = &args.html {
@@ -279,19 +275,19 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failur
             request: checked.request.clone(),
             verdict,
         });
-        outputs::write(page, outputs::PAGE, &escape::text(&picture))?;
-        links.push(Fact::new("page", page.display()));
+        let written = outputs::write(page, outputs::PAGE, &escape::text(&picture));
+        links.extend(outputs::defer_error(written).map(|()| Fact::new("page", page.display())));
     }
 
     let Some(file) = &args.cycle else {
-        return Ok(links);
+        return links;
     };
     let Some(cycles) = Cycles::of(history, verdict) else {
         note(&format!(
             "note: {} was not written, because no cycle of transactions violates this level",
             file.display()
         ));
-        return Ok(links);
+        return links;
     };
     let is_dot = file.extension().is_some_and(|name| name == "dot");
     let picture = if is_dot {
@@ -299,9 +295,9 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failur
     } else {
         cycles.svg().into_string()
     };
-    outputs::write(file, outputs::CYCLE, &escape::text(&picture))?;
-    links.push(Fact::new("cycle", file.display()));
-    Ok(links)
+    let written = outputs::write(file, outputs::CYCLE, &escape::text(&picture));
+    links.extend(outputs::defer_error(written).map(|()| Fact::new("cycle", file.display())));
+    links
 }
 
 /// Writes the lines for `--evidence`.
