@@ -194,15 +194,26 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
         }
     }
 
-    #[cfg(target_os = "linux")]
-    audit::connection_strings::refuse_connection_strings(&arguments)?;
+    let parsed = parse(arguments.clone(), None);
+    let expanded = audit::with_kind(arguments.iter().cloned());
+    let reports = report::outputs::reports(&expanded, parsed.as_ref().map(|it| &it.1));
+    report::named::replacing(reports, || {
+        #[cfg(target_os = "linux")]
+        audit::connection_strings::refuse_connection_strings(&arguments)?;
 
-    let (cli, resolved) = parse(arguments, None)?;
+        run_command(parsed?, format)
+    })
+}
+
+fn run_command(
+    (cli, resolved): (Cli, Resolved),
+    format: &mut MessageFormat,
+) -> anyhow::Result<Exit> {
     *format = errors::resolved_format(&resolved);
     cli.color.write_global();
     log::init().map_err(Failure::usage)?;
     tribunal_checkers::validate_skipped_methods().map_err(Failure::usage)?;
-    plan::outputs::check_all(&resolved, cli.command.main_output())?;
+    report::outputs::check_all(&resolved, cli.command.main_output())?;
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
         CliCommand::Simulate(args) => simulate::run(args, &resolved),

@@ -4,7 +4,6 @@ pub(crate) mod command_line;
 #[cfg(test)]
 pub(crate) mod flag_reference;
 pub(crate) mod help;
-pub(crate) mod outputs;
 pub(crate) mod pinned;
 pub(crate) mod profile;
 pub(crate) mod secrets;

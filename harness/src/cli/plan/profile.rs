@@ -12,6 +12,7 @@ use clap::error::ContextKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, ValueEnum};
 use serde::Deserialize;
+use toml::de::DeTable;
 use toml::{Spanned, Value};
 use tribunal_engine::util::secrets;
 use tribunal_histories::{SortedMap, SortedSet};
@@ -127,6 +128,22 @@ pub(crate) fn load(file: Option<&Path>, name: Option<&str>) -> Result<Profile, F
         seen.push(current);
     }
     Ok(profile)
+}
+
+/// Returns the text that a profile has for a key, even if [`load`] refuses the rest of its file.
+pub(crate) fn salvage(file: Option<&Path>, name: Option<&str>, key: &str) -> Option<String> {
+    // A pipe has been read already.
+    let path = Some(file.unwrap_or(Path::new(FILE))).filter(|it| it.is_file())?;
+    let text = std::fs::read_to_string(path).ok()?;
+    let (file, _) = DeTable::parse_recoverable(&text);
+    let profiles = file.get_ref().get("profile")?.get_ref();
+
+    let value = |name: &str, key: &str| profiles.get(name)?.get_ref().get(key)?.get_ref().as_str();
+    let chain = std::iter::successors(name.or(Some(PROFILE)), |name| value(name, INHERITS));
+    let found = chain
+        .take(INHERITED_MAX + 1)
+        .find_map(|name| value(name, key));
+    found.map(str::to_owned)
 }
 
 /// Returns a value as it would be written on the command line.

@@ -43,11 +43,7 @@ pub(crate) fn resolved_format(resolved: &Resolved) -> MessageFormat {
 pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
     let exit = print(error);
     if format == MessageFormat::Json && exit != Exit::Valid {
-        let text = match error.downcast_ref::<clap::Error>() {
-            Some(error) => without_secrets(error),
-            None => secrets::hide(&format!("{error:#}")).into_owned(),
-        };
-        let text = text.trim_start_matches("error: ").trim_end();
+        let text = text(error);
         // The lines of `check` have their kind in `tribunal`, and those of other commands in `event`.
         let line =
             json!({"event": "error", "tribunal": "error", "error": text, "exit": exit.code()});
@@ -55,6 +51,15 @@ pub(crate) fn report(error: &anyhow::Error, format: MessageFormat) -> Exit {
         let _ = writeln!(io::stdout(), "{line}");
     }
     exit
+}
+
+/// Returns the message of an error, without its secrets.
+pub(crate) fn text(error: &anyhow::Error) -> String {
+    let text = match error.downcast_ref::<clap::Error>() {
+        Some(error) => without_secrets(error),
+        None => secrets::hide(&format!("{error:#}")).into_owned(),
+    };
+    text.trim_start_matches("error: ").trim_end().to_owned()
 }
 
 fn without_secrets(error: &clap::Error) -> String {

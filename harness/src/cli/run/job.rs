@@ -24,6 +24,7 @@ use tribunal_session::{Invocation, interrupt};
 
 use super::audit::AuditPlan;
 use super::{explore, simulate};
+use crate::cli::report::named::{self, NamedReport};
 use crate::cli::{CliCommand, Resolved, parse_pinned};
 
 /// The internal command that runs a [`Job`].
@@ -201,6 +202,7 @@ impl Job {
         let file = folder.join("outcome.json");
         self.verdict.report.out = folder.join("out");
         self.verdict.report.outcome = Some(file.clone());
+        self.verdict.report.junit = None;
 
         process.args(self.arguments()?).stdin(Stdio::null());
         let output = interrupt::output(&mut process, folder)?;
@@ -212,7 +214,12 @@ impl Job {
     /// Runs the job in this process.
     pub(crate) fn run(self) -> Result<Exit> {
         let file = self.verdict.outcome.clone();
-        self.run_source().inspect_err(|error| {
+        let junit = self.verdict.junit.clone().map(|path| NamedReport {
+            path,
+            kind: &named::JUNIT,
+        });
+
+        named::replacing(Vec::from_iter(junit), || self.run_source()).inspect_err(|error| {
             if let Some(file) = &file {
                 let why = secrets::hide(&format!("{error:#}")).into_owned();
                 kept(Outcome::write(Err(why), file));

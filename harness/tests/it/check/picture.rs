@@ -191,5 +191,7 @@ fn a_cycle_of_transactions_is_drawn() {
     for part in ["rw x", "rw y", "&lt;b&gt;", "T1 · client 0"] {
         assert!(svg.contains(part), "{part}: {svg}");
     }
+    check("--level read-committed --cycle cycle.svg").with(0);
+    assert_eq!(place.read("cycle.svg"), "");
     check("--follow --cycle none.svg").with(64);
 }

@@ -4,6 +4,7 @@ mod addresses;
 mod junit;
 mod page;
 pub(crate) mod serve;
+mod stale;
 mod terminal;
 mod timeline;
 mod write_errors;

@@ -323,6 +323,17 @@ fn a_full_disk_leaves_no_half_of_a_file() {
 
 #[needs(shell)]
 #[test]
+fn a_full_disk_leaves_no_earlier_report() {
+    let place = place();
+    let check = "check skew.edn -m txn-list-append --level read-committed --junit j.xml";
+    place.run(check).with(0);
+
+    run_limited(&place, "ulimit -f 0", check).with(74);
+    assert_eq!(place.read("j.xml"), "");
+}
+
+#[needs(shell)]
+#[test]
 fn a_failure_is_kept_whole_or_not_at_all() {
     let place = place();
     place.run(SIMULATE).with(1);

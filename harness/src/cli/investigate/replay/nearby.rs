@@ -11,6 +11,7 @@ use tribunal_explore::traces::{Replay, is_audit};
 use tribunal_histories::Trace;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_session::files::REGRESSION_FILE;
+use tribunal_session::options::ReportOptions;
 
 use crate::cli::plan::profile::Resolved;
 use crate::cli::run::job::{EXITS, Job};
@@ -24,7 +25,12 @@ impl Rerun<'_> {
     /// Runs the failure of a recorded world.
     pub(super) fn world(&self, folder: &Path) -> anyhow::Result<Exit> {
         let (job, process) = Job::of_world(recorded_audit(folder)?, self.resolved)?;
-        self.run(job, process, &folder.join(REGRESSION_FILE))
+        self.run(
+            job,
+            process,
+            &folder.join(REGRESSION_FILE),
+            &self.args.report,
+        )
     }
 
     /// Runs all failures in a file.
@@ -42,20 +48,28 @@ impl Rerun<'_> {
         entries.sort_by(|one, other| one.command.cmp(&other.command));
         entries.dedup_by(|one, other| one.command == other.command);
 
-        let mut worst = Exit::Valid;
+        let (mut worst, mut report) = (Exit::Valid, args.report.clone());
         for entry in entries {
             let (job, process) = Job::of_entry(&entry, path, self.resolved)?;
-            let exit = self.run(job, process, path)?;
+            let exit = self.run(job, process, path, &report)?;
             worst = max_by_key(worst, exit, |exit| EXITS.iter().position(|it| it == exit));
+            // The pass of a later test must not replace the report of one that has failed.
+            report.junit.take_if(|_| exit != Exit::Valid);
         }
         Ok(worst)
     }
 
     /// Has a test run only the failures in a file.
-    fn run(&self, mut job: Job, process: Command, file: &Path) -> anyhow::Result<Exit> {
+    fn run(
+        &self,
+        mut job: Job,
+        process: Command,
+        file: &Path,
+        report: &ReportOptions,
+    ) -> anyhow::Result<Exit> {
         let args = self.args;
         job.only_kept(file)?;
-        job.report_to(&args.report)?;
+        job.report_to(report)?;
         job.verdict.regressions.replaying = keeps_latest(&args.report.out, file);
         job.verdict.regressions.nearby_runs =
             args.nearby_runs.or(job.verdict.regressions.nearby_runs);
