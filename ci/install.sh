@@ -146,8 +146,8 @@ install_one() {
     pysyncobj) has "$target/tools/pysyncobj/bin/syncobj_admin" || pip_install "$target/tools/pysyncobj" 'pysyncobj==0.3.17' ;;
     redis) has redis-server || apt_install redis-server ;;
     tools)
-        { has cc curl jq unshare /usr/bin/time && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
-            apt_install curl gcc jq libc6-dev python3-pip python3-venv time util-linux
+        { has cc curl jq openssl unshare /usr/bin/time && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
+            apt_install curl gcc jq libc6-dev openssl python3-pip python3-venv time util-linux
         ;;
     seaweedfs)
         conda_server seaweedfs-4.09 seaweedfs=4.09

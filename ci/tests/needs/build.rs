@@ -26,6 +26,7 @@ fn main() -> ExitCode {
         ("mariadb", succeeds("/usr/sbin/mariadbd --version")),
         ("namespaces", has_namespaces),
         ("npm", is_on_path("npm")),
+        ("openssl", is_on_path("openssl")),
         ("postgres", has_namespaces && is_on_path("pg_isready")),
         ("ptrace", has_namespaces && can_trace()),
         ("shell", has_shell),
@@ -35,6 +36,7 @@ fn main() -> ExitCode {
     let fuse = File::options().read(true).write(true).open("/dev/fuse");
     let optional = [
         ("fuse", fuse.is_ok()),
+        ("landlock", has_landlock()),
         ("root", succeeds("unshare --mount true")),
     ];
 
@@ -104,4 +106,18 @@ fn trace_me() -> ExitCode {
         0 => ExitCode::SUCCESS,
         _ => ExitCode::FAILURE,
     }
+}
+
+/// Returns whether the kernel has Landlock as of Linux 6.12.
+#[expect(unsafe_code, reason = "the standard library has no Landlock")]
+fn has_landlock() -> bool {
+    const LANDLOCK_CREATE_RULESET: c_long = 444;
+    const ASK_FOR_VERSION: c_int = 1;
+    unsafe extern "C" {
+        fn syscall(number: c_long, ...) -> c_long;
+    }
+
+    // SAFETY: with this flag, the call only returns a number.
+    cfg!(target_os = "linux")
+        && unsafe { syscall(LANDLOCK_CREATE_RULESET, 0_usize, 0_usize, ASK_FOR_VERSION) } >= 6
 }

@@ -32,22 +32,26 @@ pub mod clock;
 pub mod command;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/config.rs")]
 mod config;
+pub mod date;
+mod digests;
 pub mod embedded;
 pub mod ending;
 pub mod events;
+mod hindrance;
 pub mod interference;
 pub mod load;
 pub mod log_check;
 mod neighbours;
-mod node_files;
 pub mod nodes;
 pub mod output;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/platform.rs")]
 pub mod platform;
+pub mod programs;
 mod protobuf;
 pub mod relay;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/server.rs")]
 pub mod server;
+mod sources;
 mod sql_script;
 mod statement_log;
 pub mod stored;
@@ -57,4 +61,5 @@ pub mod world;
 
 pub use ending::Availability;
 pub use events::{quote_line, stored as stored_logs};
+pub use sources::Sources;
 pub use time::Time;

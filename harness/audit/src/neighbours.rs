@@ -25,11 +25,6 @@ pub(crate) fn answers(address: SocketAddr) -> bool {
     TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok()
 }
 
-/// Returns whether a program in real time could change a server at an address. Other machines are not asked.
-pub(crate) fn is_reachable(address: &SocketAddr) -> bool {
-    address.port() != DNS_PORT && (!address.ip().is_loopback() || answers(*address))
-}
-
 /// Finds a line in the logs of a run that reports a read-only file. Worlds do not watch all calls that can meet one.
 pub(crate) fn complaint_in(run: &Path) -> Option<String> {
     let files = std::fs::read_dir(run).ok()?.flatten().map(|it| it.path());

@@ -7,6 +7,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tribunal_audit::server::Settings;
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::parse::seeds;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_explore as explore;
@@ -44,6 +45,9 @@ pub struct ShardPlan {
     pub tool_version: String,
     pub shards: usize,
     pub cells: Vec<SeedlessCommand>,
+    /// The date of planning, if it audits servers. All shards take it for the machine's date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub date: Option<Date>,
     /// The digest of a plan that was read, from before its flags got their current names.
     #[serde(skip)]
     stored_digest: Option<Digest>,
@@ -168,23 +172,27 @@ impl ShardPlan {
         for (cell, test) in cells.iter_mut().zip(tests) {
             match test {
                 // The subject file may exist only where the shards run.
-                Test::Server(options) if options.file.is_file() => {
-                    drop(Settings::read(&options.file, &options.set)?)
-                }
+                Test::Server(options) if options.file.is_file() => drop(Settings::read(
+                    &options.file,
+                    &options.set,
+                    &options.sources,
+                )?),
                 Test::Search(options) => cell.is_divided = divides && options.can_be_divided(),
                 _ => {}
             }
         }
-        Ok(Self::of(cells, shards))
+        let has_servers = tests.iter().any(|it| matches!(it, Test::Server(_)));
+        Ok(Self::of(cells, shards, has_servers))
     }
 
-    fn of(cells: Vec<SeedlessCommand>, shards: usize) -> Self {
+    fn of(cells: Vec<SeedlessCommand>, shards: usize, has_servers: bool) -> Self {
         Self {
             tribunal: "campaign".to_owned(),
             version: VERSION,
             tool_version: env!("CARGO_PKG_VERSION").to_owned(),
             shards,
             cells,
+            date: has_servers.then(Date::now),
             stored_digest: None,
         }
     }
@@ -292,6 +300,6 @@ impl ShardPlan {
             seeds: Some(seeds.end..seeds.end + (all * weight).div_ceil(weights)),
             ..cell.clone()
         });
-        Self::of(cells.collect(), self.shards)
+        Self::of(cells.collect(), self.shards, self.date.is_some())
     }
 }

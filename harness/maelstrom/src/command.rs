@@ -37,7 +37,13 @@ impl Plan {
             self.availability,
             config.level().as_ref(),
         ));
-        parts.extend(self.world.time.flag().map(str::to_owned));
+        // The flag would take the program out of its sandbox.
+        let time = self
+            .world
+            .time
+            .flag()
+            .filter(|_| self.world.sandbox.is_none());
+        parts.extend(time.map(str::to_owned));
 
         let command: Vec<_> = config.command.iter().map(|word| quoted(word)).collect();
         parts.push(format!("--seed {seed} -- {}", command.join(" ")));

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use tribunal_audit::Availability;
+use tribunal_audit::programs::ProgramWatch;
 use tribunal_audit::relay::capabilities;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Objects;
@@ -105,6 +106,8 @@ pub struct Plan {
     /// What all runs leave out.
     pub omissions: Vec<Limit>,
     pub kept: Arc<Mutex<KeptRuns>>,
+    /// The files of the program, if its runs are not in worlds.
+    pub programs: Option<Arc<ProgramWatch>>,
 }
 
 /// Runs that will be needed again.

@@ -22,6 +22,7 @@ use tribunal_audit::platform::quiescence::{ProgramActivity, QuiescenceProbe};
 use tribunal_engine::util::secrets;
 use tribunal_virtual_time::hosts::{self, Host};
 
+use super::setup::WorldSetup;
 use super::violation::NodeProblem;
 
 /// How long a starting process may take at least. Maelstrom gives it the same time to answer `init`.
@@ -75,16 +76,20 @@ impl NodeProcess {
     ///
     /// If the program cannot be started, or if it must be watched and `/proc` does not show it.
     pub(super) fn start(
-        command: &[String],
+        setup: &WorldSetup,
         seed: u64,
         folder: &Path,
         stderr: &Path,
         variables: &[(&str, PathBuf)],
-        is_watched: bool,
         host: Option<Host>,
     ) -> io::Result<Self> {
+        let is_watched = setup.is_stepped();
         let no_program = || io::Error::new(io::ErrorKind::NotFound, "the command is empty");
-        let command = command.iter().map(|word| secrets::reveal(word));
+        let command = setup
+            .config
+            .command
+            .iter()
+            .map(|word| secrets::reveal(word));
         let command: Vec<_> = command
             .collect::<Result<_, _>>()
             .map_err(io::Error::other)?;
@@ -110,7 +115,10 @@ impl NodeProcess {
             command.env("GOMAXPROCS", "2");
         }
 
-        let mut child = command.spawn()?;
+        let mut child = match &setup.sandbox {
+            Some(sandbox) => sandbox.spawn(command, Command::spawn)?,
+            None => command.spawn()?,
+        };
         let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(io::Error::other("the child process has no pipes"));
         };

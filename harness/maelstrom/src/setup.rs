@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_audit::Time;
+use tribunal_audit::platform::sandbox::Sandbox;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::recovery::Baseline;
 
@@ -85,6 +86,8 @@ pub struct WorldSetup {
     /// The folder for the nodes' own folders and their standard error.
     pub(crate) folder: PathBuf,
     pub time: Time,
+    /// The sandbox for real time, unless the user has asked for the real machine.
+    pub(crate) sandbox: Option<Arc<Sandbox>>,
     /// True if the run ends as soon as it is clear that the program cannot be stepped.
     pub(super) is_trial: bool,
     /// The worlds of nodes that run alone, and the last output of each history, by its key. Clones share both.
@@ -105,6 +108,7 @@ impl WorldSetup {
             patience: Duration::from_millis(800),
             folder,
             time: Time::Stepped,
+            sandbox: None,
             is_trial: false,
             pool: Arc::default(),
             outputs: Arc::default(),

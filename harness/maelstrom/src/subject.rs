@@ -87,7 +87,11 @@ impl Subject for Plan {
             .kept()
             .tried
             .take_if(|tried| tried.outcomes.seed == seed);
-        let run = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
+        let mut run = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
+        if let Some(programs) = &self.programs {
+            run = programs.check(run);
+        }
+
         if run.outcomes.verdict.answer() == Answer::Invalid {
             self.kept().violated.insert(run.outcomes.violated.clone());
         }

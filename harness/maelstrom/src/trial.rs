@@ -4,7 +4,6 @@ use super::cluster::Cluster;
 use super::plan::Plan;
 use super::run::run_from;
 use super::setup::WorldSetup;
-use tribunal_audit::Time;
 use tribunal_audit::world::RunInput;
 
 impl Plan {
@@ -25,12 +24,10 @@ impl Plan {
         Ok(timer)
     }
 
-    /// Starts one node and sends it `init`, to check that the program can be started at all.
+    /// Starts one node in real time and sends it `init`, to check that the program can be started at all.
     pub fn try_to_start(&self) -> Result<(), String> {
         let setup = WorldSetup {
             folder: self.world.folder.join("start"),
-            // This runs outside any world.
-            time: Time::Real,
             ..self.world.clone()
         };
         let folder = setup.folder.clone();

@@ -123,7 +123,7 @@ impl RustTest {
     fn command(&self, flags: &[(&str, String)]) -> String {
         let mut variables = String::new();
         for (name, value) in flags {
-            if ["seed", "seeds", "budget"].contains(name) {
+            if ["seed", "seeds", "budget", "date"].contains(name) {
                 variables += &format!("TRIBUNAL_{}={value} ", name.to_uppercase());
             }
         }

@@ -9,6 +9,7 @@ pub(crate) mod plan;
 mod report;
 pub(crate) mod run;
 mod setup;
+mod subjects;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -161,13 +162,15 @@ fn run(arguments: Vec<OsString>, format: &mut MessageFormat) -> anyhow::Result<E
     {
         use std::io::Write;
 
+        use tribunal_audit::Sources;
         use tribunal_audit::server::{CLIENT, Settings, run_client};
 
         let arguments: Vec<String> = std::env::args().skip(2).collect();
         let [file, workload, variables @ ..] = &arguments[..] else {
             anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
         };
-        if let Err(error) = run_client(&Settings::read(file, &[])?, workload, variables) {
+        let settings = Settings::read(file, &[], &Sources::of_client()?)?;
+        if let Err(error) = run_client(&settings, workload, variables) {
             // The audit quotes this line.
             writeln!(std::io::stderr(), "{error:#}")?;
             return Ok(Exit::Unknown);
@@ -275,7 +278,28 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
 /// Parses the arguments. If a profile changes any defaults, they are parsed again with those. Defaults that are
 /// `pinned` replace the profile and the variables.
 fn parse(arguments: Vec<OsString>, pinned: Option<&Defaults>) -> anyhow::Result<(Cli, Resolved)> {
-    let arguments = secrets::conceal(&arguments);
+    let first = parse_concealed(&arguments, pinned)?;
+
+    // Only the whole subject shows which of its parameters are secrets.
+    let Some(sources) = subjects::learn_secrets(&first.0.command, &first.1) else {
+        return Ok(first);
+    };
+    let (mut cli, resolved) = parse_concealed(&arguments, pinned)?;
+    if let CliCommand::Audit(audit::Args {
+        plan: AuditPlan::File(args),
+    }) = &mut cli.command
+    {
+        args.options.sources = sources;
+    }
+    Ok((cli, resolved))
+}
+
+/// Parses the arguments without the secrets that are known so far.
+fn parse_concealed(
+    arguments: &[OsString],
+    pinned: Option<&Defaults>,
+) -> anyhow::Result<(Cli, Resolved)> {
+    let arguments = secrets::conceal(arguments);
     let typed = arguments
         .iter()
         .map(|it| it.to_string_lossy().into_owned())

@@ -80,11 +80,11 @@ use std::path::Path;
 pub use blocked::{BLOCKED, Blocked};
 pub use checkpoint::Checkpoint;
 pub use confine::confine;
-pub use folder::FOLDER;
+pub use folder::{FOLDER, PRIVATE};
 pub use length::file_length;
-pub use outcome::{Difference, Ending, Error, Gap, Outcome};
+pub use outcome::{Difference, Ending, Error, Gap, LateRefusal, Outcome};
 pub use snapshot::{Dialogue, Pause, Snapshot};
-pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
+pub use world::{Branch, DEFAULT_DATE, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on
 /// have changed.
@@ -110,6 +110,19 @@ pub fn machine_lacks() -> &'static [machine::Lack] {
     return &supervisor::probe::LACKS;
     #[cfg(not(has_worlds))]
     return &[];
+}
+
+/// Gives the calling thread, and the programs that it starts, the files as a world has them: all are read-only, apart
+/// from the `writable` folders and an own `/tmp` and `/dev/shm`. The thread needs the right to mount.
+///
+/// # Errors
+///
+/// If this machine does not allow that.
+pub fn protect_files(writable: &[&Path]) -> io::Result<()> {
+    #[cfg(has_worlds)]
+    return supervisor::mounts::protect_files(writable);
+    #[cfg(not(has_worlds))]
+    return Err((writable, io::ErrorKind::Unsupported.into()).1);
 }
 
 impl World {

@@ -67,6 +67,21 @@ pub enum Gap {
     Preemption,
     /// The locks of the Go program with this name could not be found.
     Locks(String),
+    /// A call was refused during the test, which its program had not made before.
+    Refusal(LateRefusal),
+}
+
+/// The first time in a test at which a host has met a refusal.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LateRefusal {
+    /// The program's name.
+    pub program: String,
+    /// The call's name.
+    pub call: String,
+    /// The program's host.
+    pub host: u32,
+    /// The time since the test began, in nanoseconds.
+    pub at_ns: u64,
 }
 
 /// Why a world ended.

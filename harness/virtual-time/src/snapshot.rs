@@ -96,6 +96,7 @@ impl World {
         };
         (self.seed, &self.program, &self.arguments)
             == (other.seed, &other.program, &other.arguments)
+            && self.date == other.date
             && (&self.environment, &self.directory) == (&other.environment, &other.directory)
             && (&self.files, &self.shown, &self.expected)
                 == (&other.files, &other.shown, &other.expected)

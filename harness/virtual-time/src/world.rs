@@ -19,6 +19,9 @@ pub const REFUSED_CALLS: &str = "refused-calls.txt";
 /// The file among a world's results that has its [`Difference`](crate::Difference) as JSON, if there is one.
 pub const FIRST_DIFFERENCE: &str = "first-difference.json";
 
+/// The date at which a world begins by default, as the time since 1970: 15 January 2027, 08:00 UTC.
+pub const DEFAULT_DATE: Duration = Duration::from_secs(1_800_000_000);
+
 /// A moment from which a run continues differently. Runs that differ only in a branch are the same up to it, so they
 /// can start from one [`Snapshot`](crate::Snapshot).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +58,7 @@ pub struct World {
     pub(crate) environment: Vec<(OsString, OsString)>,
     pub(crate) directory: PathBuf,
     pub(crate) seed: u64,
+    pub(crate) date: Duration,
     /// `None` leaves it to the seed.
     call_sites: Option<bool>,
     pub(crate) limit: Duration,
@@ -89,6 +93,7 @@ impl World {
             environment: std::env::vars_os().collect(),
             directory: std::env::current_dir().unwrap_or_else(|_| "/".into()),
             seed: 0,
+            date: DEFAULT_DATE,
             call_sites: None,
             limit: Duration::from_secs(24 * 3600),
             patience: Duration::from_secs(60),
@@ -143,6 +148,18 @@ impl World {
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = seed;
         self
+    }
+
+    /// Sets the date at which the world begins, as the time since 1970.
+    #[must_use]
+    pub fn date(mut self, date: Duration) -> Self {
+        self.date = date;
+        self
+    }
+
+    #[cfg(has_worlds)]
+    pub(crate) fn beginning_ns(&self) -> u64 {
+        u64::try_from(self.date.as_nanos()).unwrap_or(u64::MAX)
     }
 
     /// Sets whether threads can be held at [any call](crate::nodes::OTHER). They then also stop when they read a file,
@@ -296,7 +313,7 @@ impl World {
         self
     }
 
-    /// Copies the final content of [`FOLDER`](crate::FOLDER) to a folder, which is created.
+    /// Copies the final content of [`FOLDER`](crate::FOLDER) to a folder, which is created. [`PRIVATE`](crate::PRIVATE) is left out.
     #[must_use]
     pub fn results(mut self, folder: impl Into<PathBuf>) -> Self {
         self.results = Some(folder.into());

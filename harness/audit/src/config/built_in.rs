@@ -284,7 +284,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         for name in names() {
             let (path, parameter) = unpack(name, folder.path()).unwrap().unwrap();
-            let mut settings = Settings::read(&path, &[]).unwrap();
+            let mut settings = Settings::read(&path, &[], &crate::Sources::default()).unwrap();
             if let Some((name, value)) = parameter {
                 settings.set(name, value).unwrap();
             }

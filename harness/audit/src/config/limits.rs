@@ -1,18 +1,11 @@
 //! The limits of a subject file. They are far above what a real system needs, and keep absurd input from using up the
 //! machine.
 
-use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
-
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use tribunal_engine::util::quantity::{grouped, size};
-use tribunal_histories::format::decode;
 
 use super::error::ConfigError;
-
-const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// The longest timeout, wait or time in a schedule: a day.
 pub(super) const DURATION_MS_MAX: u64 = 24 * 3_600_000;
@@ -39,20 +32,6 @@ const FREE_TABLES: [&str; 6] = [
     "parameters",
     "workload",
 ];
-
-pub(super) fn read_file(path: impl AsRef<Path>) -> io::Result<String> {
-    let mut text = String::new();
-    decode::utf8(File::open(path)?)
-        .take(FILE_BYTES_MAX + 1)
-        .read_to_string(&mut text)?;
-    if text.len() as u64 > FILE_BYTES_MAX {
-        let limit = size(FILE_BYTES_MAX);
-        return Err(io::Error::other(format!(
-            "the files of a subject can have at most {limit}"
-        )));
-    }
-    Ok(text)
-}
 
 /// Checks all keys that end in `_ms`. Errors of syntax are reported elsewhere.
 pub(super) fn check_durations(text: &str) -> Result<(), ConfigError> {

@@ -9,6 +9,8 @@
 //! | `copy` | copies a folder with preallocated files |
 //! | `image`, `container` | unpacks images, and builds a node's root folder from one |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
+//! | `sandbox` | confines the programs of a run in real time |
+//! | `private` | keeps files with secrets out of the run folder |
 //! | `arch` | machine code for each processor |
 //! | `signals` | names the fatal signals |
 //! | `hosts` | places nodes and clients on the hosts of a world |
@@ -28,6 +30,8 @@ pub(crate) mod image;
 pub(crate) mod namespaces;
 pub(crate) mod network;
 pub mod pinned;
+pub(crate) mod private;
 pub(crate) mod process;
 pub mod quiescence;
+pub mod sandbox;
 pub(crate) mod signals;

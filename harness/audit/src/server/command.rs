@@ -76,7 +76,9 @@ impl Plan {
             self.sql_isolation
                 .map(|it| format!("--isolation {}", quoted(it.keywords()))),
         );
-        parts.extend(self.time.flag().map(str::to_owned));
+        // The flag would take the programs out of their sandbox.
+        let time = self.time.flag().filter(|_| self.confinement.is_none());
+        parts.extend(time.map(str::to_owned));
         parts.push(format!("--seed {seed}"));
         parts.join(" ")
     }

@@ -67,9 +67,7 @@ pub use crate::config::operations::operations;
 pub use crate::config::settings::Settings;
 pub use crate::config::sql_isolation::SqlIsolation;
 pub use crate::config::topology::NODES_MAX;
-pub use crate::platform::namespaces::{
-    TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
-};
+pub use crate::platform::namespaces::{TRIAL, has_disks, has_namespaces, inside, try_namespaces};
 pub use crate::platform::process::clock::has_clocks;
 
 /// The properties that every run checks, besides crashes and liveness. A verdict names them only if they are violated.

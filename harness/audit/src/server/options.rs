@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
 use serde::{Deserialize, Serialize};
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::parse::seconds;
 use tribunal_engine::util::quantity;
 use tribunal_session::options::values::{job_count, rate};
 use tribunal_session::options::{LIMITS, SeedOptions, VerdictOptions, WORKLOAD};
 
 use super::{EvidenceSource, NODES_MAX, NetworkKind, SqlIsolation, Technique};
+use crate::Sources;
+use crate::date::DateChoice;
 use crate::embedded::Host;
 use crate::load::Load;
 use crate::nodes::Nodes;
@@ -109,7 +112,7 @@ pub struct Options {
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub template: Vec<String>,
 
-    /// Run in real time; such runs cannot be replayed
+    /// Run in real time, and without a sandbox; such runs cannot be replayed
     #[arg(long, env = "TRIBUNAL_REAL_TIME", value_parser = BoolishValueParser::new())]
     pub real_time: bool,
 
@@ -117,6 +120,11 @@ pub struct Options {
     #[arg(long, conflicts_with = "real_time")]
     #[arg(env = "TRIBUNAL_VIRTUAL_TIME", value_parser = BoolishValueParser::new())]
     pub virtual_time: bool,
+
+    /// Date in UTC at which runs in virtual time begin, or `now` [default: 2027-01-15T08:00:00Z, or now if the system serves only then]
+    #[arg(long, value_name = "DATE", env = "TRIBUNAL_DATE")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub date: Option<DateChoice>,
 
     #[command(flatten, next_help_heading = LIMITS)]
     #[serde(skip)]
@@ -170,6 +178,16 @@ pub struct Options {
     #[arg(skip)]
     #[serde(skip)]
     pub requires_jobs: bool,
+
+    /// The date of the run that this audit repeats, or of the campaign that it belongs to.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub earlier_date: Option<Date>,
+
+    /// The files of the subject, as far as they were read.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub sources: Sources,
 
     /// The Rust test that contains the audit. Each process finds it by running that test.
     #[arg(skip)]

@@ -1,7 +1,7 @@
 //! An audit in real time, whose first cluster is started before anything else.
 
 use std::cell::Cell;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
@@ -15,8 +15,10 @@ use tribunal_report::progress::note;
 
 use super::cluster::Cluster;
 use super::plan::Plan;
+use crate::hindrance::{DENIALS, complaint, withdraw};
 use crate::interference::Interference;
-use crate::node_files;
+use crate::platform::sandbox::ADVICE;
+use crate::programs::ProgramWatch;
 use crate::world::RunInput;
 
 /// If the first run takes longer than this to begin, the user is told what it waits for.
@@ -24,14 +26,16 @@ const SLOW_START: Duration = Duration::from_secs(5);
 
 pub struct InRealTime {
     plan: Plan,
+    programs: Arc<ProgramWatch>,
     /// The cluster of the first run, between its startup and that run.
     first: Mutex<Option<Cluster>>,
 }
 
 impl InRealTime {
-    pub fn new(plan: Plan) -> Self {
+    pub fn new(plan: Plan, programs: Arc<ProgramWatch>) -> Self {
         Self {
             plan,
+            programs,
             first: Mutex::default(),
         }
     }
@@ -69,7 +73,6 @@ impl InRealTime {
         let mut cluster = started?;
         if let Some(failure) = cluster.take_setup_error() {
             cluster.stop();
-            node_files::hide_secrets(&self.plan.directory.join(seed.to_string()));
             return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,
                 _ => failure.sentences.join("\n"),
@@ -89,7 +92,18 @@ impl Subject for InRealTime {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take();
-        self.plan.observe_with(seed, first, stop)
+        let mut run = self.plan.observe_with(seed, first, stop);
+
+        if self.plan.confinement.is_some()
+            && let Some(line) = complaint(&run.outcomes, &DENIALS)
+        {
+            withdraw(
+                &mut run.outcomes,
+                "sandbox",
+                format!("a program failed ({line}), but {ADVICE}"),
+            );
+        }
+        self.programs.check(run)
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {

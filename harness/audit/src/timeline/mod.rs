@@ -69,7 +69,7 @@ pub(crate) fn write(
 
     fs::create_dir_all(folder)?;
     let json = serde_json::to_string(&timeline)?;
-    file::write(folder.join(FILE), &*secrets::hide(&json))
+    file::write(folder.join(FILE), &*secrets::hide_in_output(&json))
 }
 
 /// Marks the failure of a run again if it also has accepted ones, which the stored timeline may show instead.

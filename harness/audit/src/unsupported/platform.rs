@@ -5,5 +5,6 @@ pub(crate) mod folder;
 pub mod hosts;
 pub mod pinned;
 pub mod quiescence;
+pub mod sandbox;
 #[path = "../platform/signals.rs"]
 pub(crate) mod signals;

@@ -42,6 +42,8 @@ pub fn try_namespaces(_: NetworkKind) -> Result<(), String> {
 const NEEDS_LINUX: &str = "audits of servers need Linux; use a container or a virtual machine";
 
 impl Options {
+    pub fn learn_secrets(&self) {}
+
     pub fn commands(&self) -> Vec<Vec<String>> {
         Vec::new()
     }

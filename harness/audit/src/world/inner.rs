@@ -18,14 +18,14 @@ use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
 use tribunal_report::folder::write_history;
-use tribunal_virtual_time::{Gap, hosts, journal};
+use tribunal_virtual_time::{Gap, PRIVATE, hosts, journal};
 
 use super::input::RunInput;
 use super::outcomes::{self, JudgedRun};
 use super::spool::{self, Unfinished};
 use super::value_probe::ValueLimit;
 use crate::ending::{STOPPED, cut_short};
-use crate::timeline;
+use crate::{Sources, hindrance, timeline};
 
 /// The internal command that carries out an [`InnerRun`].
 pub const INNER_RUN: &str = "inner-run";
@@ -113,6 +113,14 @@ impl InnerRun {
         parent.unwrap_or(inner_folder())
     }
 
+    /// Returns the files of the subject, as the audit has read them. A judge gets them as its standard input.
+    pub(crate) fn sources(&self) -> io::Result<Sources> {
+        Sources::from_json(&match self.finished_dir {
+            Some(_) => io::read_to_string(io::stdin())?.into_bytes(),
+            None => fs::read(Path::new(PRIVATE).join(Sources::FILE))?,
+        })
+    }
+
     /// Makes the run in a world and stores the results, or judges the stored results.
     /// `accepted` has the topics that the user accepts as untested.
     pub fn carry_out<E: JudgedApart>(&self, plans: &[E], accepted: &[Topic]) -> anyhow::Result<()> {
@@ -157,6 +165,7 @@ impl InnerRun {
         let gaps = fs::read(finished_dir.join(GAPS));
         let mut run = plan.judge(self.seed, take_results(finished_dir)?, &|| false);
         if let Ok(gaps) = gaps {
+            let mut refusals = Vec::new();
             for gap in serde_json::from_slice::<Vec<Gap>>(&gaps)? {
                 run.evidence.omit(match gap {
                     Gap::Counter => Limit::CounterVisible,
@@ -164,8 +173,13 @@ impl InnerRun {
                     Gap::Locks(program) => Limit::LocksNotFound { program },
                     Gap::IoUring => Limit::IoUringRefused,
                     Gap::Rdrand(program) => Limit::RdrandVisible { program },
+                    Gap::Refusal(refusal) => {
+                        refusals.push(refusal);
+                        continue;
+                    }
                 });
             }
+            hindrance::weigh_refusals(&mut run.outcomes, &refusals, &plan.describe());
         }
 
         fs::create_dir_all(finished_dir)?;

@@ -31,8 +31,12 @@ pub struct RunInput {
     pub experiment: Option<Experiment>,
 }
 
-fn given<T: DeserializeOwned>(name: &str) -> Option<T> {
-    serde_json::from_slice(&fs::read(Path::new(FOLDER).join(name)).ok()?).ok()
+/// Reads a file that the world may have been given.
+fn given<T: DeserializeOwned>(name: &str) -> io::Result<Option<T>> {
+    match fs::read(Path::new(FOLDER).join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        json => Ok(Some(serde_json::from_slice(&json?)?)),
+    }
 }
 
 impl RunInput {
@@ -44,9 +48,9 @@ impl RunInput {
         }
         hosts::begin()?;
 
-        self.script = given(SCRIPT_FILE);
-        self.baseline = given(BASELINE);
-        self.experiment = given(EXPERIMENT);
+        self.script = given(SCRIPT_FILE)?;
+        self.baseline = given(BASELINE)?;
+        self.experiment = given(EXPERIMENT)?;
 
         // A script knows when its warm-up ends, and its branches have their final times.
         if self.is_warm && self.script.is_some() {

@@ -5,6 +5,7 @@
 //! judges that file outside the world. Such a run takes a few real seconds for 30 virtual ones. It can be repeated
 //! exactly: the world's [`Recipe`] is kept, and `tribunal replay` uses it.
 
+mod calendar;
 pub mod child;
 pub mod copies;
 mod cpu;
@@ -48,17 +49,18 @@ use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::subject::{
     Artifacts, Attempt, Description, Observed, Repeat, Sampling, Scripted, Subject,
 };
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::log;
 use tribunal_histories::{History, NodeId};
 use tribunal_report::progress::note;
 use tribunal_session::sweep::Programs;
 use tribunal_virtual_time::{BLOCKED, REFUSED_CALLS};
 
+pub use calendar::choose_date;
 use copies::FreshCopy;
 pub use environment::Environment;
 pub use inner::{INNER_RUN, InnerRun, JudgedApart};
 pub use input::RunInput;
-pub use inputs::digest_of;
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
 pub use processes::can_run_worlds;
@@ -68,18 +70,23 @@ pub use recipe::environment;
 pub use recipe::{
     RecordedAudit, changed_parameters, opened_files, probe_here, recorded_audit, recorded_world,
 };
-use replay::replay_command;
 pub use replay::{Likeness, Replay, replay, replay_with, timeline};
+use replay::{replay_command, timeline_with};
 pub use script::{Machines, Playback};
 use script::{read_script, take_script};
 pub(crate) use spool::{Spool, Unfinished};
 pub use steering::Steering;
-pub use trial::{FirstRun, Unfit};
+pub use trial::{FirstRun, Unfit, keep_logs};
 pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
 use value_probe::Probed;
 pub(crate) use value_probe::{ValueLimit, ValueProbe};
 pub use versions::versions;
+
+use crate::Sources;
+use crate::date::DEFAULT_DATE;
+pub use crate::digests::digest_of;
+use crate::programs::ProgramWatch;
 
 /// The subfolder of a run folder for the data and the logs of nodes.
 pub const NODES: &str = "nodes";
@@ -96,11 +103,35 @@ const AFTER_WARM_UP: Duration = Duration::from_millis(20);
 /// The most virtual time that a warm-up can take, apart from waiting for a node to start.
 const WARM_UP_MAX: Duration = Duration::from_secs(300);
 
+/// What all worlds of an audit get, besides their seeds.
+#[derive(Clone, Debug)]
+pub struct AuditInput {
+    /// The serialized options, from which a world plans its run.
+    pub options: Json,
+    pub sources: Sources,
+    pub date: Date,
+    /// The machine's date, if the audit could have chosen that instead.
+    pub today: Option<Date>,
+    pub programs: Arc<ProgramWatch>,
+}
+
+impl AuditInput {
+    /// Returns the input of an audit without a subject file, at the default date.
+    pub fn new(options: Json, programs: Arc<ProgramWatch>) -> Self {
+        Self {
+            options,
+            sources: Sources::default(),
+            date: DEFAULT_DATE,
+            today: None,
+            programs,
+        }
+    }
+}
+
 /// A plan whose runs each have their own world.
 #[derive(Clone, Debug)]
 pub struct InVirtualTime<E> {
-    /// The serialized plan of the whole audit, from which a world creates `plan` again.
-    audit: Json,
+    input: AuditInput,
     plan: E,
     /// Its position among all plans.
     index: usize,
@@ -136,12 +167,13 @@ struct Extras<'a> {
     script: Option<(&'a Script, Attempt)>,
     patience: Option<Duration>,
     is_trial: bool,
+    date: Option<Date>,
 }
 
 /// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
 /// will contain a folder for each seed of the first workload, and a subfolder for each other workload.
 pub fn in_virtual_time<E: JudgedApart>(
-    audit: &Json,
+    input: &AuditInput,
     plans: Vec<E>,
     folder: &Path,
     limit: Duration,
@@ -157,7 +189,7 @@ pub fn in_virtual_time<E: JudgedApart>(
         arguments: plan.leading_arguments().to_vec(),
         value_limit: plan.value_limit(),
         probed: Arc::default(),
-        audit: audit.clone(),
+        input: input.clone(),
         plan,
         index,
         folder: if workloads[index] == workloads[0] {
@@ -302,6 +334,10 @@ impl<E: Subject> InVirtualTime<E> {
         probed.bytes_max
     }
 
+    fn fresh_folder(&self) -> PathBuf {
+        self.folder.join(format!("fresh-{}", self.index))
+    }
+
     fn lock_fresh_copy(&self) -> MutexGuard<'_, FreshCopy> {
         self.fresh_copy
             .lock()
@@ -312,11 +348,7 @@ impl<E: Subject> InVirtualTime<E> {
     fn fresh_copy(&self, recipe: &Recipe, stop: &dyn Fn() -> bool) -> Result<FreshCopy, String> {
         let mut copy = self.lock_fresh_copy();
         if matches!(*copy, FreshCopy::Pending) {
-            *copy = examine_fresh_copy(
-                recipe,
-                &self.folder.join(format!("fresh-{}", self.index)),
-                stop,
-            )?;
+            (*copy, _) = examine_fresh_copy(recipe, &self.fresh_folder(), stop)?;
         }
         Ok(copy.clone())
     }
@@ -324,7 +356,35 @@ impl<E: Subject> InVirtualTime<E> {
     /// Runs a seed in its own folder.
     fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
         let judged = self.run_and_judge(seed, extras, &self.folder, stop);
-        judged.unwrap_or_else(|why| outcomes::none(seed, why).run)
+        let run = judged.unwrap_or_else(|why| outcomes::none(seed, why).run);
+        self.unless_due_to_date(run, stop)
+    }
+
+    /// Returns the recipe of a seed, without its script, its branches and its fresh copy.
+    fn recipe(&self, seed: u64, extras: &Extras<'_>) -> Result<Recipe, String> {
+        let lineage = Lineage::of(seed);
+        let is_warm = lineage.warm_up().is_some() && self.plan.describe().can_warm_up;
+        let run = InnerRun {
+            audit: self.input.options.clone(),
+            plan: self.index,
+            seed: lineage.root,
+            warm: is_warm.then_some(0),
+            clients: extras.script.and_then(|it| it.0.clients),
+            ..InnerRun::default()
+        };
+        let limit = if is_warm {
+            self.limit + WARM_UP_MAX + Duration::from_micros(Timers::EXTENSION_MAX_US)
+        } else {
+            self.limit
+        };
+
+        let recipe = Recipe::new(&self.input, &self.arguments, run, seed, limit);
+        let mut recipe = recipe.map_err(|error| error.to_string())?;
+        recipe.is_trial = extras.is_trial;
+        recipe.date = extras.date.unwrap_or(recipe.date);
+        recipe.patience = extras.patience.or(Some(trial::PATIENCE));
+        recipe.call_budget = self.call_budget;
+        Ok(recipe)
     }
 
     /// Runs a world whose folder is in `parent`, and has the run judged. The error says why there is no verdict.
@@ -338,23 +398,8 @@ impl<E: Subject> InVirtualTime<E> {
         let _span = log::enter_attempt(seed, extras.script.map(|it| it.1.number));
         let lineage = Lineage::of(seed);
         let root = lineage.root;
-        let is_warm = lineage.warm_up().is_some() && self.plan.describe().can_warm_up;
-        let run = InnerRun {
-            audit: self.audit.clone(),
-            plan: self.index,
-            seed: root,
-            warm: is_warm.then_some(0),
-            clients: extras.script.and_then(|it| it.0.clients),
-            ..InnerRun::default()
-        };
-        let limit = if is_warm {
-            self.limit + WARM_UP_MAX + Duration::from_micros(Timers::EXTENSION_MAX_US)
-        } else {
-            self.limit
-        };
-
-        let recipe = Recipe::new(&self.arguments, run, seed, limit);
-        let mut recipe = recipe.map_err(|error| error.to_string())?;
+        let mut recipe = self.recipe(seed, &extras)?;
+        let is_warm = recipe.is_warm();
         let needs_limit = is_warm
             && extras.script.is_none()
             && lineage
@@ -370,9 +415,6 @@ impl<E: Subject> InVirtualTime<E> {
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
-        recipe.is_trial = extras.is_trial;
-        recipe.patience = extras.patience.or(Some(trial::PATIENCE));
-        recipe.call_budget = self.call_budget;
         recipe.fresh_copy = self.fresh_copy(&recipe, stop)?;
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
@@ -404,7 +446,8 @@ impl<E: Subject> InVirtualTime<E> {
         }
 
         let feedback = feedback::take(&folder);
-        let mut run = judged?.run;
+        self.input.programs.add_opened(recipe.opened());
+        let mut run = self.input.programs.check(judged?.run);
         (run.outcomes.seed, run.feedback) = (seed, feedback);
         let probed = self.probed.get().filter(|_| needs_limit);
         run.evidence
@@ -454,7 +497,11 @@ impl<E: Subject> Subject for InVirtualTime<E> {
     }
 
     fn command(&self, seed: u64) -> String {
-        self.plan.command(seed)
+        let command = self.plan.command(seed);
+        match self.input.date {
+            DEFAULT_DATE => command,
+            date => format!("{command} --date {date}"),
+        }
     }
 
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
@@ -500,7 +547,8 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         stop: &dyn Fn() -> bool,
     ) -> Option<tribunal_engine::run::events::Timeline> {
         let folder = self.shown_folder(run.seed);
-        let made = timeline(&folder, stop);
+        let sources = Some(&self.input.sources);
+        let made = timeline_with(&folder, sources, stop);
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
             note(&format!("warning: {failure}"));
         }
@@ -508,7 +556,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         // `logs --original` cannot repeat the run once its program is fixed. It reports the error, if one remains.
         let original = self.folder.join(run.seed.to_string());
         if original != folder && made.is_ok() {
-            let _ = timeline(&original, stop);
+            let _ = timeline_with(&original, sources, stop);
         }
         Some(crate::timeline::without_known(made.ok()?, run, &folder))
     }

@@ -23,7 +23,6 @@ use super::script::second_part_after;
 use super::{snapshots, spool};
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short};
 use crate::interference::{Interference, killed_from_outside};
-use crate::node_files;
 use crate::platform::hosts::node_on;
 use crate::platform::pinned::Pinned;
 
@@ -46,19 +45,8 @@ pub(super) fn run_and_judge(
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<JudgedRun, String> {
-    let judged = run_then_judge(recipe, folder, stop);
-    // The judge may need the secrets, and a run that has no verdict leaves its files too.
-    node_files::hide_secrets(folder);
-    judged
-}
-
-fn run_then_judge(
-    recipe: &mut Recipe,
-    folder: &Path,
-    stop: &dyn Fn() -> bool,
-) -> Result<JudgedRun, String> {
     if matches!(recipe.fresh_copy, FreshCopy::Pending) {
-        recipe.fresh_copy = examine_fresh_copy(recipe, folder, stop)?;
+        (recipe.fresh_copy, _) = examine_fresh_copy(recipe, folder, stop)?;
     }
 
     let interference = Interference::watch();
@@ -102,7 +90,7 @@ fn run_then_judge(
     }
 
     if let Some(wear) = copies::take(&folder.join(copies::WEAR)) {
-        let answers: Option<Vec<worn::Answer>> =
+        let (answers, _): (Option<Vec<worn::Answer>>, _) =
             run_copy(recipe, Experiment::Worn(wear), folder, stop_judge)?;
         copies::write(&folder.join(copies::WORN), &answers);
     }
@@ -122,18 +110,20 @@ fn run_then_judge(
     Ok(judged)
 }
 
-/// Examines as many fresh copies of a run's system as its baseline needs.
+/// Examines as many fresh copies of a run's system as its baseline needs. Also returns how the world of the last has ended.
 pub(super) fn examine_fresh_copy(
     recipe: &Recipe,
     folder: &Path,
     stop: &dyn Fn() -> bool,
-) -> Result<FreshCopy, String> {
-    let mut error = None;
+) -> Result<(FreshCopy, Option<Ending>), String> {
+    let (mut error, mut last) = (None, None);
     let baseline = fresh::baseline(|earlier| {
         let result = run_copy(recipe, Experiment::Fresh(earlier.cloned()), folder, stop);
-        result.map_err(|why| error = Some(why)).ok().flatten()
+        let (baseline, ending) = result.map_err(|why| error = Some(why)).ok()?;
+        last = Some(ending);
+        baseline
     });
-    error.map_or(Ok(FreshCopy::Examined(baseline)), Err)
+    error.map_or(Ok((FreshCopy::Examined(baseline), last)), Err)
 }
 
 /// Makes an experiment beside the folder of a run. An error is due to this machine, or to `stop`.
@@ -142,7 +132,7 @@ fn run_copy<T: DeserializeOwned>(
     experiment: Experiment,
     folder: &Path,
     stop: &dyn Fn() -> bool,
-) -> Result<Option<T>, String> {
+) -> Result<(Option<T>, Ending), String> {
     let recipe = recipe.copy(experiment);
     let parent = folder.with_extension("copy");
     let folder = parent.join(recipe.seed.to_string());
@@ -150,17 +140,16 @@ fn run_copy<T: DeserializeOwned>(
     let interference = Interference::watch();
     let outcome = run_world(&recipe, &folder, stop);
     let result = copies::take(&folder.join(copies::RESULT));
-    node_files::hide_secrets(&folder);
     // Otherwise its logs show why it has no result. A folder that remains does no harm.
     if result.is_some() {
         let _ = fs::remove_dir_all(parent);
     }
 
     interference.check()?;
-    if outcome?.ending == KILLED {
-        return Err(killed_from_outside());
+    match outcome?.ending {
+        KILLED => Err(killed_from_outside()),
+        ending => Ok((result, ending)),
     }
-    Ok(result)
 }
 
 /// Has the history so far judged, after a world has ended early. `why` is the verdict unless there is a violation.
@@ -250,7 +239,6 @@ fn wait_for_end(
     // Ctrl-C in a terminal must not reach it.
     command
         .process_group(0)
-        .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(log.map_err(failed)?);
     let mut process = command.spawn().map_err(failed)?;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::env::consts::ARCH;
+use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -11,19 +12,22 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::script::Script;
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::{log, secrets};
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Branch, Ending, Outcome, World};
+use tribunal_virtual_time::{Branch, Ending, Outcome, PRIVATE, World};
 
 use super::copies::{self, Experiment, FreshCopy};
 use super::environment::{Environment, for_new_world};
 use super::inner::{GAPS, InnerRun};
 use super::moved::Moved;
 use super::script::SCRIPT_FILE;
-use super::{inputs, migration};
+use super::{AuditInput, inputs, migration};
+use crate::Sources;
 use crate::config::environment::OWN;
+use crate::date::DEFAULT_DATE;
 use crate::platform::folder::open_disk;
 use crate::timeline::JOURNAL;
 
@@ -31,7 +35,7 @@ use crate::timeline::JOURNAL;
 const FILE: &str = "world.json";
 
 /// The version of a world. It is raised when the format changes, or the same programs run differently.
-const VERSION: u32 = 9;
+const VERSION: u32 = 10;
 
 /// The file beside the recipe with a checksum of each system call.
 const CHECKSUMS: &str = "checksums.bin";
@@ -63,6 +67,14 @@ pub(crate) struct Recipe {
     /// The virtual time after which the run is aborted.
     #[serde(default = "a_day")]
     limit: Duration,
+    /// The date at which the world begins. Worlds before version 10 have the default.
+    #[serde(default = "default_date")]
+    pub(super) date: Date,
+    /// The files that describe the subject. Only their paths are stored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    source_paths: Vec<PathBuf>,
+    #[serde(skip)]
+    pub(super) sources: Sources,
     /// The root of the run's seed.
     pub(crate) seed: u64,
     /// The seed with its warm-up and its branches.
@@ -122,6 +134,7 @@ pub struct RecordedAudit {
     pub run: InnerRun,
     /// The seed of the recorded run, with its warm-up and its branches.
     pub seed: u64,
+    pub date: Date,
     /// The arguments that select a Rust test, if one has made the run.
     pub arguments: Vec<String>,
     /// This program, with the working directory and the settings of the audit.
@@ -145,6 +158,10 @@ pub fn environment() -> BTreeMap<String, String> {
 /// Returns the limit for runs that were recorded without one.
 fn a_day() -> Duration {
     Duration::from_secs(24 * 3600)
+}
+
+fn default_date() -> Date {
+    DEFAULT_DATE
 }
 
 /// Returns the architecture of runs that were recorded without one.
@@ -184,6 +201,7 @@ fn program_folders() -> Vec<PathBuf> {
 impl Recipe {
     /// Returns the recipe of a world in which this program makes a run, to which the `arguments` lead it.
     pub(super) fn new(
+        input: &AuditInput,
         arguments: &[String],
         run: InnerRun,
         full_seed: u64,
@@ -193,6 +211,9 @@ impl Recipe {
             program: std::env::current_exe()?,
             arguments: arguments.to_vec(),
             directory: std::env::current_dir()?,
+            date: input.date,
+            source_paths: input.sources.paths(),
+            sources: input.sources.clone(),
             seed: run.seed,
             full_seed: Some(full_seed),
             run,
@@ -253,7 +274,12 @@ impl Recipe {
 
     /// Records the outcome of the world, and the files that it depended on.
     pub(super) fn ended(&mut self, mut outcome: Outcome) {
-        self.files = inputs::digests(&std::mem::take(&mut outcome.files));
+        let mut opened = std::mem::take(&mut outcome.files);
+        let sources = self.sources.digests();
+        opened.extend(sources.iter().map(|it| it.0.clone()));
+        self.files = inputs::digests(&opened);
+        // The sources may have been edited since they were read.
+        self.files.extend(sources);
         self.outcome = Some(outcome);
         // A replay may run on a slower machine.
         self.patience = None;
@@ -304,12 +330,19 @@ impl Recipe {
                 .0
                 .splice(..0, images.map_err(Failure::unavailable)?);
         }
+
+        recipe.sources = Sources::read_again(&recipe.source_paths, |it| recipe.moved.now(it));
         Ok(recipe)
     }
 
-    /// Returns the files that the run's programs have opened or run, apart from Tribunal itself.
+    /// Returns the files that the run has depended on, apart from Tribunal itself.
     pub(super) fn inputs(&self) -> impl Iterator<Item = &PathBuf> {
         self.files.keys().filter(|it| **it != self.program)
+    }
+
+    /// Returns those of them that its programs have opened or run.
+    pub(super) fn opened(&self) -> impl Iterator<Item = &PathBuf> {
+        self.inputs().filter(|it| !self.sources.has(it))
     }
 
     /// Returns the recorded `PATH`.
@@ -361,6 +394,7 @@ impl Recipe {
             environment: (self.version > 0 && is_in_place).then(|| self.variables.clone()),
             run,
             seed: self.full_seed.unwrap_or(self.seed),
+            date: self.date,
             arguments: self
                 .arguments
                 .iter()
@@ -379,7 +413,12 @@ impl Recipe {
             ..
         } = self.audit()?;
         run.finished_dir = Some(folder.display().to_string());
-        process.args(arguments).args(run.arguments());
+
+        // This file has no name, so nothing remains of it.
+        let mut sources = tempfile::tempfile()?;
+        sources.write_all(&self.sources.moved(|it| self.moved.now(it)).to_json())?;
+        sources.rewind()?;
+        process.args(arguments).args(run.arguments()).stdin(sources);
         Ok(process)
     }
 
@@ -520,6 +559,11 @@ impl Recipe {
             .args(self.arguments.iter().cloned().chain(self.run.arguments()))
             .environment(self.environment())
             .directory(&self.directory)
+            .file(
+                format!("{PRIVATE}/{}", Sources::FILE),
+                self.sources.to_json(),
+            )
+            .date(self.date.since_epoch())
             .seed(self.seed)
             .call_sites(SeedChoices::of(self.seed).sees_call_sites)
             .limit(self.limit)

@@ -17,7 +17,7 @@ use super::outcomes::{self, JudgedRun};
 use super::processes::{LOG, run_and_judge};
 use super::recipe::Recipe;
 use crate::platform::hosts::node_on;
-use crate::timeline;
+use crate::{Sources, timeline};
 
 /// A run that was repeated.
 #[derive(Debug)]
@@ -80,6 +80,15 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
 
 /// Returns the timeline of the run whose recipe is in a folder. The first time, this repeats the run with a journal.
 pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Failure> {
+    timeline_with(folder, None, stop)
+}
+
+/// Does the same with the `sources` of the audit that has made the run, if that is this process.
+pub(super) fn timeline_with(
+    folder: &Path,
+    sources: Option<&Sources>,
+    stop: &dyn Fn() -> bool,
+) -> Result<Timeline, Failure> {
     if let Ok(stored) = timeline::read(folder) {
         return Ok(stored);
     }
@@ -88,6 +97,9 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
     let recipe = Recipe::read(folder)?;
     let mut again = recipe.clone();
     again.listens = true;
+    if let Some(sources) = sources {
+        again.sources = sources.clone();
+    }
     let made = in_scratch(&recipe, |scratch| {
         again.hide_foreign_home(&scratch.with_file_name("home"));
         run_and_judge(&mut again, scratch, stop)?;

@@ -1,17 +1,17 @@
 //! Finds out whether virtual time works for a subject for which this is unknown, by making the first run.
 //!
 //! For example, a server may make a system call that worlds do not support. Its first run then has no result, or no client
-//! of `n2` succeeds in it. Only such a limit of the simulation is a reason for real time, which has no sandbox.
+//! of `n2` succeeds in it. Only such a limit of the simulation is a reason for real time, where runs cannot be replayed.
 //!
-//! If a program has tried to leave its world, real time would let it change the user's own servers or files. If one of the
-//! user's scripts fails, real time would only hide the mistake. Both are reported instead. Any other first run counts like
-//! the later ones, even if a checker cannot judge what clients saw.
+//! If a program has failed to leave its world, or one of the user's scripts has failed, the same would happen in real
+//! time. Both are reported instead. Any other first run counts like the later ones, even if a checker cannot judge what
+//! clients saw.
 //!
 //! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::time::Duration;
 
@@ -21,13 +21,15 @@ use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::{History, Kind, NodeId, Process};
-use tribunal_report::progress::now;
+use tribunal_report::progress::note;
+use tribunal_session::files::{WORLD_FILE, read_json, subfolders};
 use tribunal_virtual_time::{Blocked, Ending, REFUSED_CALLS};
 
 use super::copies::FreshCopy;
 use super::recipe::Recipe;
-use super::{Extras, InVirtualTime, outcomes};
+use super::{Extras, InVirtualTime, NODES, outcomes};
 use crate::ending::{NO_DATA, SCRIPTS, STARTUP_SCRIPTS};
+use crate::hindrance::REFUSED;
 use crate::interference::is_interference;
 use crate::neighbours;
 
@@ -38,12 +40,13 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 const PROBES: u64 = 3;
 const PROBE_PATIENCE: Duration = Duration::from_secs(2);
 
+/// The folder beside the runs with the logs of the last first run that failed in virtual time.
+const FAILED_WORLD: &str = "virtual-time-logs";
+
 /// The first run in virtual time.
 pub struct FirstRun {
     observed: Observed,
     fresh_copy: FreshCopy,
-    /// How long it took in real time.
-    pub took: Duration,
 }
 
 /// The reason why an audit cannot go on in virtual time.
@@ -85,12 +88,10 @@ impl FirstRun {
 
 impl<E: Subject> InVirtualTime<E> {
     fn first_run(&self, seed: u64, stop: &dyn Fn() -> bool) -> FirstRun {
-        let began = now();
         let observed = self.run_with(seed, Extras::default(), stop);
         FirstRun {
             observed,
             fresh_copy: self.lock_fresh_copy().clone(),
-            took: began.elapsed(),
         }
     }
 
@@ -156,6 +157,26 @@ impl<E: Subject> InVirtualTime<E> {
     }
 }
 
+/// Moves the logs of a first run out of its `directory`, because the audit starts again in real time. It goes on even if
+/// that fails.
+pub fn keep_logs(directory: &Path) {
+    let mut logs = directory.with_file_name(FAILED_WORLD);
+    let is_world = |folder: &PathBuf| read_json(&folder.join(WORLD_FILE))["program"].is_string();
+    if !logs.is_symlink() && subfolders(&logs).iter().any(is_world) {
+        let _ = fs::remove_dir_all(&logs);
+    }
+
+    if logs.symlink_metadata().is_err() && fs::rename(directory.join(NODES), &logs).is_ok() {
+        let _ = fs::remove_dir_all(directory);
+    } else {
+        logs = directory.join(NODES);
+    }
+    note(&format!(
+        "note: switching to real time; the logs from virtual time are in {}",
+        logs.display()
+    ));
+}
+
 /// What a first run has shown besides its verdict.
 #[derive(Debug, Default)]
 struct Signs {
@@ -172,12 +193,17 @@ struct Signs {
 
 impl Signs {
     /// Decides whether the audit can go on in virtual time.
-    fn judge(mut self, outcomes: &Outcomes) -> Result<(), Unfit> {
+    fn judge(self, outcomes: &Outcomes) -> Result<(), Unfit> {
         let has_begun = outcomes.simulated_us > 0;
         let is_served = serves(&outcomes.faults);
         let is_one_sided = is_one_sided(&outcomes.history);
         let silent = silent_node(&outcomes.faults).filter(|_| self.needs_successes);
         let why = match &outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. }
+                if outcomes.verdict.checker == REFUSED && self.needs_successes =>
+            {
+                return Err(Unfit::Limit(why.clone()));
+            }
             Judgement::Unknown { why, .. } if is_interference(why) || why.starts_with(NO_DATA) => {
                 return Ok(());
             }
@@ -197,17 +223,14 @@ impl Signs {
             },
         };
 
-        if self.has_met_limit {
-            // The limit explains the failure. The node that would have listened may never have come that far.
-            let addresses = &mut self.blocked.addresses;
-            addresses.retain(neighbours::is_reachable);
+        if self.has_met_limit && !self.has_script_error {
+            return Err(Unfit::Limit(why));
         }
-        let is_limit = (self.has_met_limit || self.has_refusals) && !self.has_script_error;
         match neighbours::advice(&self.blocked, self.complaint.as_deref()) {
             // Nodes that serve have done without whatever they wanted outside.
-            Some(_) if is_served && !is_one_sided && !self.has_met_limit => Ok(()),
+            Some(_) if is_served && !is_one_sided => Ok(()),
             Some(advice) => Err(Unfit::Mistake(format!("{why}\n{advice}"))),
-            None if is_limit => Err(Unfit::Limit(why)),
+            None if self.has_refusals && !self.has_script_error => Err(Unfit::Limit(why)),
             None if has_begun || self.has_script_error => Ok(()),
             None => Err(Unfit::Mistake(format!("{why}\n{}", neighbours::WAY_OUT))),
         }
@@ -220,13 +243,15 @@ fn is_limit(ending: &Ending) -> bool {
 
 /// Returns whether clients have tried several kinds of operations, but only one of them works, such as reads.
 fn is_one_sided(history: &History) -> bool {
-    let kinds = |kind| {
-        let events = history
-            .records()
-            .filter(|it| it.kind == kind && matches!(it.process, Process::Client(_)));
-        BTreeSet::from_iter(events.map(|it| it.function)).len()
-    };
-    kinds(Kind::Invoke) > 1 && kinds(Kind::Ok) == 1
+    count_kinds(history, Kind::Invoke) > 1 && count_kinds(history, Kind::Ok) == 1
+}
+
+/// Counts the different operations of clients that have an event of this kind.
+pub(super) fn count_kinds(history: &History, kind: Kind) -> usize {
+    let events = history
+        .records()
+        .filter(|it| it.kind == kind && matches!(it.process, Process::Client(_)));
+    BTreeSet::from_iter(events.map(|it| it.function)).len()
 }
 
 fn serves(covered: &Coverage) -> bool {
@@ -257,7 +282,7 @@ fn was_complete(verdict: &Verdict) -> bool {
 }
 
 /// Returns the first node whose clients never succeeded.
-fn silent_node(covered: &Coverage) -> Option<NodeId> {
+pub(super) fn silent_node(covered: &Coverage) -> Option<NodeId> {
     let mut nodes = covered.nodes.iter();
     let silent = nodes.find(|(_, operations)| operations.all.ok == 0 && !operations.is_standby);
     silent.map(|(node, _)| *node)

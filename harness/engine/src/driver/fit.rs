@@ -22,8 +22,9 @@ pub struct SubjectFile {
     pub has_nodes_flag: bool,
     /// True if the audit has fallen back to real time.
     pub lacks_virtual_time: bool,
-    /// The flags that decide what a database is asked for, each with its value if this command has it.
-    pub database_flags: Vec<(&'static str, Option<String>)>,
+    /// The flags that a failure may depend on, such as the level that a database is asked for. Each has its value, if this
+    /// command has it.
+    pub required_flags: Vec<(&'static str, Option<String>)>,
 }
 
 /// A requirement of an entry that the test does not meet.
@@ -107,9 +108,9 @@ pub(super) fn fit(
     Ok(fit)
 }
 
-/// Returns a flag for the database that the entry was found with, if this command lacks it or has another value.
+/// Returns a required flag that the entry was found with, if this command lacks it or has another value.
 fn other_flag(entry: &Regression, file: &SubjectFile) -> Option<Obstacle> {
-    file.database_flags.iter().find_map(|(flag, value)| {
+    file.required_flags.iter().find_map(|(flag, value)| {
         let (_, rest) = entry.command.split_once(&format!(" --{flag} "))?;
         let recorded = rest.split(" --").next()?;
         let is_same = value.as_deref() == Some(recorded.trim_matches('\''));

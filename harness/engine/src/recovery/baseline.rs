@@ -26,6 +26,9 @@ pub struct Baseline {
     pub(super) nodes: usize,
     /// The kinds of operations that have succeeded, in the order of the exam.
     pub(super) kinds: Vec<KindCounts>,
+    /// True if another kind has never succeeded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_failing_kind: bool,
     /// The number of active workers in each pool.
     pub(super) workers: Vec<usize>,
     /// The locks that are taken regularly.
@@ -72,6 +75,17 @@ pub(super) struct Quota {
 }
 
 impl Baseline {
+    /// Returns whether each kind of operation works, at all nodes or at one leader.
+    pub fn serves_everything(&self) -> bool {
+        let is_served = |kind: &KindCounts| [1, self.nodes].contains(&kind.serving);
+        !self.has_failing_kind && self.kinds.iter().all(is_served)
+    }
+
+    /// Counts the kinds of operations that work, each once for every node that serves it.
+    pub fn services(&self) -> usize {
+        self.kinds.iter().map(|it| it.serving.max(1)).sum()
+    }
+
     pub(super) fn of(&self, kind: &str) -> Option<&KindCounts> {
         self.kinds.iter().find(|it| it.kind == kind)
     }

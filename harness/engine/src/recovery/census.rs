@@ -149,9 +149,12 @@ impl Census {
                 self.add_upcoming(system);
             }
         }
+
+        let has_succeeded = |row: &Row| kinds.iter().any(|it| it.kind == row.service.kind);
         Baseline {
             is_fresh: true,
             nodes,
+            has_failing_kind: !self.rows.iter().all(has_succeeded),
             kinds,
             ..Baseline::default()
         }

@@ -74,6 +74,7 @@ impl Options {
         ended.outcomes.as_ref().is_ok_and(|outcomes| {
             self.until == Some(outcomes.verdict.answer())
                 || self.until_violated == Some(&outcomes.violated)
+                || outcomes.verdict.checker == SAME_PROGRAMS
         })
     }
 }
@@ -254,6 +255,9 @@ pub fn sweep_within(
         collect(shared, receiver, order, watch)
     })
 }
+
+/// The check that a run has tested the same programs as the earlier ones. A sweep ends when it is unknown.
+pub const SAME_PROGRAMS: &str = "same-programs";
 
 /// The name of threads whose panics are results of runs.
 pub const WORKER: &str = "worker";

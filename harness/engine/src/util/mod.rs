@@ -1,6 +1,7 @@
 //! Small utilities that belong to no stage.
 
 pub mod command;
+pub mod date;
 pub mod deadline;
 pub mod log;
 pub mod machine;

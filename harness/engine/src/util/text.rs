@@ -6,7 +6,7 @@ const LETTERS_MAX: usize = 400;
 /// Returns a line of an audited program in a form that is readable and safe.
 pub fn shown(line: &str) -> String {
     // Once the line is cut short, a secret at its end can no longer be found.
-    let line = super::secrets::hide(line.trim_end());
+    let line = super::secrets::hide_in_output(line.trim_end());
     let visible = |letter: char| {
         if letter.is_control() {
             letter.escape_default().to_string()

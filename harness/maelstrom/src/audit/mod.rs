@@ -1,32 +1,30 @@
 //! Turns the options of an audit into plans, chooses their kind of time, and hands them to the driver.
 
 mod options;
+mod start;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::Value as Json;
 use tribunal_audit::clock::Clock;
 use tribunal_audit::load::{Clients, checked_level};
 use tribunal_audit::nodes::Nodes;
-use tribunal_audit::stored::Stored;
-use tribunal_audit::world::{
-    InVirtualTime, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time, limit_jobs,
-};
+use tribunal_audit::platform::sandbox;
+use tribunal_audit::world::{InnerRun, NODES, PROGRAMS, as_search, limit_jobs};
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::erased;
 use tribunal_engine::util::quantity::counted;
-use tribunal_report::exit::{Exit, Failure, interrupted};
-use tribunal_report::progress::note;
-use tribunal_session::Invocation;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_report::progress::{note, now};
 use tribunal_session::parallel::audit_jobs;
 use tribunal_session::sweep::{Regressions, Session};
+use tribunal_session::{Invocation, interrupt};
 
 use crate::codec::WorkloadCodec;
-use crate::{Config, EXAM_TIME, Edition, Latency, Members, PROTOCOL, Plan, WorldSetup};
+use crate::{Config, Edition, Latency, Members, PROTOCOL, Plan, WorldSetup};
 
 pub use self::options::Options;
 
@@ -46,9 +44,6 @@ const TIMED_RATE: f64 = 20.0;
 
 /// The default of `--max-events` is for this many operations, which no run of the default size exceeds.
 const USUAL_OPERATIONS_MAX: f64 = 500.0;
-
-/// The plans of runs that each have their own world.
-type Worlds = Vec<InVirtualTime<Plan>>;
 
 impl Options {
     /// Makes one run inside its world, or judges it afterwards.
@@ -87,116 +82,66 @@ impl Options {
             Path::new(""),
             Regression::accepts_stale_reads,
         );
-        let serialized = &self.to_json(&invocation.command)?;
-
-        let mut clock = match (self.real_time, self.virtual_time) {
-            (true, _) => Clock::real_as_asked(),
-            (_, true) => Clock::Virtual,
+        let clock = match (
+            self.real_time,
+            self.virtual_time,
+            sandbox::entered_because(),
+        ) {
+            (true, ..) => Clock::real_as_asked(),
+            (_, true, _) => Clock::Virtual,
+            (.., Some(why)) => Clock::Real(why),
             _ => Clock::Stepped,
         };
         // Errors in the flags are reported before anything runs.
         self.seeds.range(self.default_seeds(&clock))?;
         self.plans(&clock, Path::new(""))?;
-        let name = format!("maelstrom-{}", self.workload.join("-"));
         let mut regressions =
             Regressions::read(&self.verdict, Path::new(""), &self.program_name())?;
         regressions.node_names = self.members().names();
-        let mut session = Session::begin_in(None, &self.verdict, name, regressions, invocation)?;
+
+        interrupt::listen()?;
+        let (began, name) = (now(), format!("maelstrom-{}", self.workload.join("-")));
+        let runs = self.start(clock, &name, invocation)?;
+        self.advise_on_logs(&runs.directory);
+
+        let directory = Some(runs.directory);
+        let mut session =
+            Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
+        session.began = began;
         session.programs = Some(PROGRAMS);
         session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
-        let directory = session.directory().join(NODES);
-        let mut plans = self.plans(&clock, &directory)?;
-        let advise = |text: &str| {
-            if !self.verdict.quiet {
-                note(text);
-            }
+
+        let what = self.described(&runs.plans[0], &runs.clock);
+        let options = self.sweep(&runs.clock)?;
+        let Some(mut worlds) = runs.worlds else {
+            return session.run(&erased(&runs.plans), &what, &self.seeds, &options);
         };
+
+        limit_jobs(&mut worlds, options.jobs);
+        if options.seeds.end == u64::MAX {
+            as_search(&mut worlds, Default::default());
+        }
+        session.run(&erased(&worlds), &what, &self.seeds, &options)
+    }
+
+    fn advise(&self, text: &str) {
+        if !self.verdict.quiet {
+            note(text);
+        }
+    }
+
+    fn advise_on_logs(&self, directory: &Path) {
         if self.log_stderr {
-            advise(&format!(
+            self.advise(&format!(
                 "note: the nodes' standard error is saved in {}",
-                directory.display()
+                directory.join(NODES).display()
             ));
         }
-
         if self.log_net_send || self.log_net_recv {
-            advise(
+            self.advise(
                 "note: messages are saved only for a single stepped run; use `--seed 0`, and see trace.jsonl",
             );
         }
-
-        let mut worlds = None;
-        if clock == Clock::Stepped
-            && let Some(timer) = self.try_out(&plans)?
-        {
-            (clock, worlds) = self.without_steps(serialized, &directory)?;
-            plans = self.plans(&clock, &directory)?;
-            advise(&match &clock {
-                Clock::Real(why) => format!(
-                    "note: {timer}, and cannot run in virtual time ({why}); using real time"
-                ),
-                _ => format!("note: {timer}, so it runs in virtual time instead of being stepped"),
-            });
-        } else if clock != Clock::Stepped {
-            plans[0].try_to_start().map_err(Failure::unavailable)?;
-        }
-
-        let (what, options) = (self.described(&plans[0], &clock), self.sweep(&clock)?);
-        if clock == Clock::Virtual {
-            let mut worlds = worlds.map_or_else(|| self.worlds(serialized, &directory), Ok)?;
-            limit_jobs(&mut worlds, options.jobs);
-            if options.seeds.end == u64::MAX {
-                as_search(&mut worlds, Default::default());
-            }
-            return session.run(&erased(&worlds), &what, &self.seeds, &options);
-        }
-        session.run(&erased(&plans), &what, &self.seeds, &options)
-    }
-
-    /// Chooses virtual or real time for a program with timers. In virtual time, also returns the worlds for its
-    /// runs. It is real time if the first run meets a limit of the simulation.
-    fn without_steps(
-        &self,
-        serialized: &Json,
-        directory: &Path,
-    ) -> Result<(Clock, Option<Worlds>), Failure> {
-        let clock = Clock::virtual_if_possible();
-        if clock.is_real() {
-            return Ok((clock, None));
-        }
-        let worlds = self.worlds(serialized, directory)?;
-        let seed = self.seeds.range(self.default_seeds(&clock))?.start;
-        Ok(match worlds[0].try_out(seed, true, &interrupted) {
-            Ok(run) => {
-                worlds[0].keep(run);
-                (clock, Some(worlds))
-            }
-            Err(Unfit::Limit(why)) => (Clock::Real(why.lines().take(1).collect()), None),
-            Err(Unfit::Mistake(why)) => return Err(Failure::unavailable(why)),
-        })
-    }
-
-    fn worlds(&self, serialized: &Json, directory: &Path) -> Result<Worlds, Failure> {
-        let clock = Clock::Virtual;
-        let plans = self.plans(&clock, directory)?;
-        Ok(in_virtual_time(
-            serialized,
-            plans,
-            directory,
-            self.limit(&clock)? + EXAM_TIME,
-        ))
-    }
-
-    /// Makes a stepped run of each plan. Returns the evidence if the program uses timers.
-    fn try_out(&self, plans: &[Plan]) -> Result<Option<String>, Failure> {
-        let seed = self.seeds.range(self.default_seeds(&Clock::Stepped))?.start;
-        for plan in plans {
-            let why = plan.try_out(seed, &interrupted);
-            let why = why.map_err(Failure::unavailable)?;
-            if why.is_some() {
-                return Ok(why);
-            }
-        }
-        Ok(None)
     }
 
     /// Returns the name under which the program's failures are kept: that of the last file in its command.
@@ -308,6 +253,7 @@ impl Options {
                 availability: self.load.availability,
                 events_max: self.max_events,
                 kept: Arc::default(),
+                programs: None,
             };
             plan.nemesis(0).map_err(Failure::usage)?;
             Ok(plan)

@@ -77,7 +77,7 @@ pub struct Options {
     #[arg(env = "TRIBUNAL_TOPOLOGY")]
     pub(super) topology: Topology,
 
-    /// Run in real time; such runs cannot be replayed
+    /// Run in real time, and without a sandbox; such runs cannot be replayed
     #[arg(long, env = "TRIBUNAL_REAL_TIME")]
     #[arg(value_parser = BoolishValueParser::new())]
     pub real_time: bool,

@@ -99,18 +99,11 @@ impl MaelstromWorld {
         let folder = self.setup.folder.join(node.to_string());
         let draw = Draw::keyed(self.setup.seed, Domain::Choice, node.index() as u64, 0).next_u64();
         let stderr = self.setup.stderr_path(node);
-        let (command, is_stepped) = (&self.setup.config.command, self.setup.is_stepped());
+        let command = &self.setup.config.command;
         // Every language can read a number of 31 bits.
         let host = (self.setup.time == Time::Virtual).then(|| host_of_node(node.id));
-        let started = NodeProcess::start(
-            command,
-            draw >> 33,
-            &folder,
-            &stderr,
-            &variables,
-            is_stepped,
-            host,
-        );
+        let started =
+            NodeProcess::start(&self.setup, draw >> 33, &folder, &stderr, &variables, host);
         let program = &mut self.programs[node.index()];
         program.progress = Progress::Starting;
         match started {

@@ -20,14 +20,13 @@ use crate::explanation::{Explanation, is_doubtful};
 use crate::hints;
 use crate::report::{Fact, Report};
 
-/// Adds what was tested to some parts of a page: the name and the version of each program, and the subject file's text.
-pub fn with_subject(parts: &Html, programs: &[(String, String)], text: Option<&str>) -> Html {
+/// Adds what was tested to some parts of a page: the name and the version of each program.
+pub fn with_programs(parts: &Html, programs: &[(String, String)]) -> Html {
     html! {
         (parts)
         @if !programs.is_empty() {
             section { h2 { "Programs" } dl.numbers { @for (name, version) in programs { dt { (name) } dd { (version) } } } }
         }
-        @if let Some(text) = text { section { h2 { "Subject file" } div.scrolled { pre { (text) } } } }
     }
 }
 

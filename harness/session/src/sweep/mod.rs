@@ -16,6 +16,7 @@ use tribunal_engine::judge::Outcomes;
 use tribunal_engine::search::sweep::{self, Finish, Options};
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::{of_trace, program, quoted};
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::deadline::Deadline;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
@@ -57,8 +58,8 @@ pub struct Session<'a> {
     regressions: Regressions,
     /// Further lines for the report.
     pub facts: Vec<Fact>,
-    /// The text of the subject file, for the page.
-    pub subject_file: Option<String>,
+    /// The date at which the runs begin, unless that is the default.
+    pub date: Option<Date>,
     pub programs: Option<Programs>,
 }
 
@@ -93,13 +94,7 @@ impl<'a> Session<'a> {
     ) -> anyhow::Result<Self> {
         interrupt::listen()?;
         let out = &verdict.report.out;
-        let directory = directory.or_else(|| {
-            verdict
-                .regressions
-                .replaying
-                .then(|| new_directory(out, &name))?
-        });
-        let directory = directory.map_or_else(|| run_directory(out, &name), Ok)?;
+        let directory = directory.map_or_else(|| Self::create_directory(verdict, &name), Ok)?;
         let folder = RunFolder::at(
             out,
             directory,
@@ -132,9 +127,16 @@ impl<'a> Session<'a> {
             corpus: None,
             regressions,
             facts: Vec::new(),
-            subject_file: None,
+            date: None,
             programs: None,
         })
+    }
+
+    /// Creates a run folder. That of a replay does not become the latest.
+    pub fn create_directory(verdict: &VerdictOptions, name: &str) -> Result<PathBuf, Failure> {
+        let (out, is_replay) = (&verdict.report.out, verdict.regressions.replaying);
+        let directory = is_replay.then(|| new_directory(out, name)).flatten();
+        directory.map_or_else(|| run_directory(out, name), Ok)
     }
 
     /// Sets the file in which a search saves what it has learned.
@@ -236,14 +238,13 @@ impl<'a> Session<'a> {
         let recording = first.and_then(|it| it.artifacts.recording.as_deref());
         let ending = Ending {
             verdict: &json_of(results, what, &report, &findings),
-            extra: html::with_subject(
+            extra: html::with_programs(
                 &seen.pictures(subjects, first, options.run_limit),
                 &self
                     .programs
                     .zip(recording)
                     .map(|(it, folder)| (it.versions)(folder))
                     .unwrap_or_default(),
-                self.subject_file.as_deref(),
             ),
             runs: conclusion.totals.runs,
             exit,
@@ -301,10 +302,17 @@ impl<'a> Session<'a> {
         let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
         let folder = self.folder.failure_path(&failure.id);
         let assertions = &results.conclusion.totals.evidence.assertions;
-        self.regressions
-            .prepare(self.command, finding, subject, assertions, &folder);
+        self.regressions.prepare(
+            self.command,
+            self.date,
+            finding,
+            subject,
+            assertions,
+            &folder,
+        );
 
         let mut flags = finding.subject.flags.clone();
+        flags.extend(self.date.map(|it| ("date", it.to_string())));
         flags.push(("seed", finding.run.seed.to_string()));
         let mut reproduce = self.command.with(&flags);
         if let Some(id) = &found.entry {

@@ -12,6 +12,7 @@ use tribunal_engine::plan::nemesis::NodeNames;
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::quoted;
+use tribunal_engine::util::date::Date;
 use tribunal_histories::History;
 use tribunal_report::directory::{kept, write_text};
 use tribunal_report::exit::{Failure, interrupted};
@@ -174,12 +175,14 @@ impl Regressions {
     pub(super) fn prepare(
         &self,
         command: &CommandLine,
+        date: Option<Date>,
         finding: &Finding,
         subject: &dyn Subject,
         assertions: &Assertions,
         folder: &Path,
     ) {
         let mut entry = self.kept.entry_for(finding, subject, &interrupted);
+        entry.date = date;
         entry.must_reach = self.kept.must_reach(&entry.symptom, assertions);
         // Only its test can run the audit of a Rust test.
         if command.test.is_none() {

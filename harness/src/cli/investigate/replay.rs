@@ -2,10 +2,11 @@
 
 mod inspect;
 mod nearby;
+mod secrets;
 mod trace;
 mod world;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tribunal_audit::world::changed_parameters;
 use tribunal_checkers::{Answer, Verdict};
@@ -13,22 +14,21 @@ use tribunal_engine::conclude::Decision;
 use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::util::parse::seed;
-use tribunal_engine::util::secrets;
 use tribunal_explore::traces::read_trace;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, NEXT, NOT_TRIED, Report, sentences};
-use tribunal_session::files::WORLD_FILE;
 use tribunal_session::options::{ReportOptions, WORKLOAD};
 use tribunal_simulator::options::SimulationOptions;
 
 use self::inspect::InspectArgs;
 use self::nearby::Rerun;
+pub(in crate::cli) use self::secrets::learn_secrets;
 use self::trace::{Source, run_seed};
+use crate::cli::Resolved;
 use crate::cli::files::recording::{Recording, before_shrinking, regression_file};
 use crate::cli::judge::check;
 use crate::cli::plan::help::{Help, WithHelp};
-use crate::cli::{CliCommand, Resolved, parse_words};
 
 const HELP: Help = Help {
     examples: &[
@@ -138,9 +138,6 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 
     if let Some(file) = args.trace.as_deref().and_then(regression_file) {
-        if supplies_unnoticed_secret(args, &file) {
-            return run_again(resolved);
-        }
         return Rerun { args, resolved }.file(&file);
     }
 
@@ -151,10 +148,6 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         &[]
     };
     let recording = chosen_recording(args)?;
-    if matches!(&recording, Recording::World(it) if supplies_unnoticed_secret(args, &it.join(WORLD_FILE)))
-    {
-        return run_again(resolved);
-    }
     let parameters = &match &recording {
         Recording::World(folder) if !parameters.is_empty() => {
             changed_parameters(folder, parameters)?
@@ -216,33 +209,6 @@ fn chosen_recording(args: &Args) -> anyhow::Result<Recording> {
         recording => recording,
     };
     Ok(recording)
-}
-
-/// Returns whether `--set` has a value that a stored command treats as a secret, although its name is ordinary.
-fn supplies_unnoticed_secret(args: &Args, stored: &Path) -> bool {
-    let mut parameters = args
-        .plan
-        .set
-        .iter()
-        .filter(|it| !secrets::is_concealed(&it.1))
-        .peekable();
-    let text = parameters
-        .peek()
-        .and_then(|_| std::fs::read_to_string(stored).ok())
-        .unwrap_or_default();
-    parameters
-        .filter(|(name, _)| secrets::note_stored(name, &text))
-        .count()
-        > 0
-}
-
-/// Parses the command again, which conceals that value, and runs it.
-fn run_again(resolved: &Resolved) -> anyhow::Result<Exit> {
-    let (cli, resolved) = parse_words(&resolved.arguments[1..])?;
-    match cli.command {
-        CliCommand::Replay(args) => run(&args, &resolved),
-        _ => anyhow::bail!("the command is not a replay"),
-    }
 }
 
 /// Returns the report on a verdict that is not invalid.

@@ -1,8 +1,6 @@
 //! Takes the [secrets] out of a command line, before anything can print or store them.
 
 use std::ffi::OsString;
-use std::fs;
-use std::path::Path;
 
 use tribunal_engine::util::secrets;
 
@@ -14,20 +12,6 @@ pub(crate) fn conceal(arguments: &[OsString]) -> Vec<OsString> {
     let is_simulated = has("--seed") || has("--guided-seed");
     if !(has("audit") || has("maelstrom") || has("replay") && !is_simulated) {
         return arguments.to_vec();
-    }
-
-    // The subject shows which parameters are secrets despite their names.
-    let is_subject = |word: &&String| {
-        [".toml", ".yaml", ".yml"]
-            .iter()
-            .any(|it| word.ends_with(it))
-    };
-    for path in words
-        .iter()
-        .filter(is_subject)
-        .filter(|it| Path::new(it).is_file())
-    {
-        secrets::note_file(&fs::read_to_string(path).unwrap_or_default());
     }
 
     // A campaign has two dashes in front of its command too.
@@ -105,7 +89,7 @@ mod tests {
         let lines = [
             "audit a.toml --set one=a://u:p@h --set=two_token=abcd --set keys=3000",
             "audit postgres://u:p@h/d --replica=postgres://u:q@r/d",
-            "campaign plan n --grid set=grid_key=abcd,grid_key=efgh -- audit a.toml",
+            "campaign plan n --grid set=api_key=abcd,api_key=efgh -- audit a.toml",
             "campaign plan n -- audit maelstrom -- env A_SECRET=abcd node --pass abcd --keys 3",
             "check a.csv --column token=ignore",
             "simulate --set token=ring",
@@ -118,7 +102,7 @@ mod tests {
         insta::assert_snapshot!(concealed.join("\n"), @r"
         audit a.toml --set one=a://u:$TRIBUNAL_SECRET_ONE@h --set=two_token=$TRIBUNAL_SECRET_TWO_TOKEN --set keys=3000
         audit postgres://u@h/d --replica=postgres://u@r/d
-        campaign plan n --grid set=grid_key=$TRIBUNAL_SECRET_GRID_KEY,grid_key=$TRIBUNAL_SECRET_GRID_KEY_2 -- audit a.toml
+        campaign plan n --grid set=api_key=$TRIBUNAL_SECRET_API_KEY,api_key=$TRIBUNAL_SECRET_API_KEY_2 -- audit a.toml
         campaign plan n -- audit maelstrom -- env A_SECRET=$TRIBUNAL_SECRET_A_SECRET node --pass $TRIBUNAL_SECRET_PASS --keys 3
         check a.csv --column token=ignore
         simulate --set token=ring

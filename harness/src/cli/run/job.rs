@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 use tribunal_audit::world::{Environment, RecordedAudit};
 use tribunal_campaign::plan::Defaults;
 use tribunal_engine::investigate::regression::Regression;
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::{renamed, secrets};
 use tribunal_histories::SortedMap;
 use tribunal_report::directory::kept;
@@ -70,6 +71,8 @@ pub(crate) struct Job {
     pub(crate) environment: Option<Environment>,
     /// The file from which the search of a server continues, and to which it adds.
     pub(crate) corpus: Option<PathBuf>,
+    /// The date of the recorded run or of the campaign, which the audit of a server tries before the machine's.
+    pub(crate) date: Option<Date>,
     needs_virtual_time: bool,
     /// The command line and the flags of the parent, which the run folder records.
     arguments: Vec<String>,
@@ -87,6 +90,7 @@ impl Job {
             parallel_runs: None,
             environment: None,
             corpus: None,
+            date: None,
             needs_virtual_time: false,
             arguments: parent.arguments.clone(),
             flags: parent.flags.clone(),
@@ -131,6 +135,7 @@ impl Job {
         let source = Source::Plan(recorded.run.audit);
         let job = Self {
             parameters: recorded.run.parameters,
+            date: Some(recorded.date),
             needs_virtual_time: true,
             ..Self::new(source, parent.configured()?, parent)
         };
@@ -278,8 +283,9 @@ impl Job {
         if let Some(jobs) = self.parallel_runs {
             plan.set_jobs(jobs);
         }
-        if let (AuditPlan::File(args), Some(corpus)) = (&mut plan, &self.corpus) {
-            args.options.corpus = Some(corpus.clone());
+        if let AuditPlan::File(args) = &mut plan {
+            args.options.corpus = self.corpus.clone().or(args.options.corpus.take());
+            args.options.earlier_date = self.date;
         }
         plan.set(&self.parameters)?;
         self.apply(plan.sweep_mut(), &mut resolved);

@@ -9,6 +9,7 @@ use std::{fs, io, thread};
 
 use anstyle::AnsiColor;
 use anyhow::{Context, bail, ensure};
+use tribunal_audit::platform::sandbox::Confinement;
 use tribunal_audit::server::{NetworkKind, has_clocks, has_disks, has_namespaces};
 use tribunal_audit::world::can_run_worlds;
 use tribunal_checkers::{
@@ -61,7 +62,7 @@ type Test = (&'static str, fn(&Args) -> anyhow::Result<String>);
 #[error("{0}")]
 struct Missing(String);
 
-const TESTS: [Test; 11] = [
+const TESTS: [Test; 12] = [
     ("simulator", simulator),
     ("determinism", determinism),
     ("planted bugs", planted_bugs),
@@ -69,6 +70,7 @@ const TESTS: [Test; 11] = [
     ("verdicts", verdicts),
     ("loopback", loopback),
     ("namespaces", namespaces),
+    ("sandbox", sandbox),
     ("faults", faults),
     ("virtual time", virtual_time),
     ("run directory", run_directory),
@@ -263,6 +265,20 @@ fn namespaces(_: &Args) -> anyhow::Result<String> {
         )));
     }
     Ok("available: each audited node can have its own IP address".to_owned())
+}
+
+/// Says how audits confine their programs if they need real time.
+fn sandbox(_: &Args) -> anyhow::Result<String> {
+    Ok(match Confinement::available() {
+        Ok(Confinement::Namespaces) => {
+            "available: in real time, programs are confined by namespaces"
+        }
+        Ok(Confinement::Landlock) => "available: in real time, programs are confined by Landlock",
+        Err(why) => bail!(Missing(format!(
+            "unavailable, so an audit that needs real time stops unless it has --real-time: {why}"
+        ))),
+    }
+    .to_owned())
 }
 
 /// Says which faults of disks and clocks audits can inject in real time. Virtual time needs nothing for them.

@@ -13,7 +13,7 @@ fn a_sound_tool_on_a_sound_machine_passes() {
         .with(0)
         .says("RD1 violates read-index ");
     let [passed, missing, failed] = ["✓", "\n! ", "✗"].map(|mark| ended.out.matches(mark).count());
-    assert_eq!([passed + missing, failed], [11, 0], "{ended:?}");
+    assert_eq!([passed + missing, failed], [12, 0], "{ended:?}");
     let left = fs::read_dir(place.path()).unwrap().count();
     assert_eq!(left, 0, "the doctor leaves nothing behind");
 }

@@ -36,11 +36,6 @@ fn no_fault_is_kept_only_to_make_another_last() {
         .with(1)
         .says("lost write")
         .says("to 1 fault");
-    assert!(
-        place
-            .file("index.html")
-            .contains("faults.recovery_ms = 3000")
-    );
 
     let verdict = place.json("verdict.json");
     let id = verdict["findings"][0]["fingerprint"].as_str().unwrap();

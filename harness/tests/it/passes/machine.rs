@@ -137,10 +137,12 @@ fn only_a_kill_from_outside_is_excused_in_virtual_time() {
             program.path().display()
         ));
         let mut audit = command.stdout(Stdio::piped()).spawn().unwrap();
-        while audit.try_wait().unwrap().is_none() {
-            if let Some(victim) = victim_below(audit.id()) {
+        // The first victim is in the copy that chooses the date, which is started again.
+        let mut victims = Vec::new();
+        while victims.len() < 2 && audit.try_wait().unwrap().is_none() {
+            if let Some(victim) = victim_below(audit.id()).filter(|it| !victims.contains(it)) {
                 send_signal(victim, Signal::KILL);
-                break;
+                victims.push(victim);
             }
             std::thread::sleep(Duration::from_millis(20));
         }

@@ -37,7 +37,7 @@ fn keys_of(place: &Place, path: &[String]) -> Vec<String> {
         }
     });
     place.write("probe.toml", table);
-    let error = Settings::read(place.path().join("probe.toml"), &[]).err();
+    let error = Settings::read(place.path().join("probe.toml"), &[], &Default::default()).err();
     let error = error.map(|it| it.to_string()).unwrap_or_default();
 
     // The keys of `[logs]` are an enum. Any other enum is a value.

@@ -1,5 +1,8 @@
 //! With default settings, Tribunal changes nothing that is not its own, and stores no secret.
 
+mod confinement;
+mod dates;
+mod edits;
 mod files;
 mod limits;
 mod sandbox;

@@ -1,4 +1,4 @@
-//! An audit leaves its sandbox only for a limit of the simulation, and never touches a server of the user's.
+//! An audit leaves virtual time only for a limit of the simulation, and never touches a server of the user's.
 
 use std::io::Read;
 use std::net::{Ipv4Addr, TcpListener};
@@ -12,7 +12,7 @@ use crate::support::says;
 const FLAGS: &str = "--faults none --time-limit 1";
 
 /// Returns a subject whose nodes run a line of the shell first.
-fn after(script: &str) -> String {
+pub(super) fn after(script: &str) -> String {
     let shell = format!(r#"command = ["sh", "-c", '{script} && exec "$@"', "sh", "#);
     file("", "").replacen("command = [", &shell, 1)
 }
@@ -81,11 +81,23 @@ fn a_refused_call_does_not_excuse_a_write_outside() {
         let place = Place::with("probe.py", script);
 
         let ended = audit(&place, &after("python3 {here}/probe.py"), FLAGS).with(69);
-        says(
-            &ended.err,
-            &[path.to_str().unwrap(), "Keep its files in {data}"],
-        );
+        says(&ended.err, &["Read-only file system", "`--real-time`"]);
         assert!(path.symlink_metadata().is_err());
+    }
+}
+
+#[needs(shell, ptrace, python3)]
+#[test]
+fn a_crash_after_any_refused_call_is_no_violation() {
+    for (name, number) in [("pidfd_open", 434), ("openat2", 437), ("fchmodat2", 452)] {
+        let script = format!(
+            "import ctypes, time\ntime.sleep(0.5)\nexit(-ctypes.CDLL(None).syscall({number}, 0, 0, 0, 0))"
+        );
+        let place = Place::with("probe.py", script);
+        let subject = after(r#"{{ "$@" & }} && exec python3 {here}/probe.py"#);
+
+        let ended = audit(&place, &subject, &format!("{FLAGS} --virtual-time"));
+        ended.with(2).says(name);
     }
 }
 

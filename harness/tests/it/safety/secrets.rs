@@ -16,7 +16,13 @@ const CHECK: &str =
     r#"for it in "$@"; do case $it in *open$((6 * 7))sesame*) ;; *) exit 9 ;; esac; done"#;
 
 /// The files in which the user has written secrets.
-const SOURCES: [&str; 4] = ["subject.toml", "tribunal.toml", "compose.yaml", ".env"];
+const SOURCES: [&str; 5] = [
+    "subject.toml",
+    "tribunal.toml",
+    "compose.yaml",
+    ".env",
+    "tls.key",
+];
 
 const ONE_RUN: &str = "--faults none --time-limit 1 --shrink off -j1";
 
@@ -178,21 +184,27 @@ fn a_compose_file() {
 
     let compose = format!(
         "x-tribunal: {{template: {{wait_for_setup: false}}}}
-secrets: {{key: {{environment: SIGNING_KEY}}}}
+secrets: {{key: {{environment: LOGIN}}}}
 services:
   app:
     image: ./root
     command: sleep infinity
     secrets: [key]
     environment: {{PASSWORD: {MARK}-file, URL: 'mysql://app:${{DB_PASSWORD}}@db', TOKEN: '${{TOKEN}}'}}
-    volumes: [/bin:/bin:ro, /lib:/lib:ro, /lib64:/lib64:ro, /usr:/usr:ro, ./check.sh:/check.sh:ro,
+    volumes: [/bin:/bin:ro, /lib:/lib:ro, /lib64:/lib64:ro, /usr:/usr:ro, ./check.sh:/check.sh:ro, ./tls.key:/tls.key,
               ./checks:/opt/antithesis/test/v1/main:ro]"
     );
     place.write("compose.yaml", compose);
-    place.write(".env", format!("TOKEN={MARK}-env\nSIGNING_KEY={MARK}-key"));
+    place.write(".env", format!("TOKEN={MARK}-env"));
+    place.write("tls.key", format!("{MARK}-tls"));
 
-    let audit = format!("audit compose.yaml {ONE_RUN} --set DB_PASSWORD={MARK}");
-    investigate(&watched, &[], &audit, &[("DB_PASSWORD", MARK)]);
+    let audit = format!("audit compose.yaml {ONE_RUN} --set DB_PASSWORD={MARK} --set LOGIN={MARK}");
+    investigate(
+        &watched,
+        &[],
+        &audit,
+        &[("DB_PASSWORD", MARK), ("LOGIN", MARK)],
+    );
 }
 
 #[needs(shell)]
@@ -234,6 +246,66 @@ fn a_parameter_that_the_subject_uses_as_a_password() {
         .run("audit subject.toml --regressions off --set login=changeme")
         .with(69);
     ended.says("`false -a ***` failed");
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn a_template_with_a_password_and_a_private_key() {
+    let watched = Watched::new();
+    let files = "files.'app.conf'.template = 'app.in'\nfiles.key.template = 'tls.key'";
+    let subject = subject("login = ''", "$(cat key) $(cut -d= -f2 app.conf)");
+    watched.0.write(
+        "subject.toml",
+        subject.replace("[node]", &format!("[node]\n{files}")),
+    );
+    watched.0.write("app.in", "password = {login}\n");
+    watched.0.write("tls.key", format!("{MARK}-tls"));
+
+    let audit = format!("audit subject.toml {ONE_RUN} --set login={MARK}");
+    investigate(&watched, &[], &audit, &[("LOGIN", MARK)]);
+    watched.run(&format!("{audit} --regressions off")).with(1);
+    watched.run(&format!("replay --set login={MARK}")).with(1);
+}
+
+#[needs(shell)]
+#[test]
+fn a_killed_audit_leaves_no_filled_template() {
+    let watched = Watched::new();
+    let temporary = watched.0.path().join("temporary");
+    fs::create_dir(&temporary).unwrap();
+    let kill = "[setup]\ncommand = ['sh', '-c', 'test -s n1/server.conf && kill -9 $PPID']";
+    watched.0.write(
+        "subject.toml",
+        subject("password = ''\n", "{password}") + kill,
+    );
+
+    let mut audit = watched.0.command(&format!(
+        "audit subject.toml {ONE_RUN} --real-time --set password={MARK}"
+    ));
+    let ended = Ended::from(audit.env("TMPDIR", &temporary).output().unwrap());
+    assert_eq!(ended.code, None, "{ended:?}");
+
+    while fs::read_dir(&temporary).unwrap().next().is_some() {
+        std::thread::yield_now();
+    }
+    watched.run("--version").with(0);
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn ordinary_parameters_and_unrelated_variables_change_nothing() {
+    let place = Place::with(
+        "subject.toml",
+        file("answers-itself", "") + "[parameters]\nkey_range = 1\ntoken_lifetime = 1",
+    );
+    let parameters = "--set key_range=2000 --set token_lifetime=30s";
+
+    let mut audit = place.command(&format!("audit subject.toml {ONE_RUN} {parameters}"));
+    let ended = Ended::from(audit.env("DEPLOY_TOKEN", "subject.toml").output().unwrap());
+    ended.with(1).says(&format!(
+        "audit subject.toml --faults none --time-limit 1 {parameters}"
+    ));
+    place.run("replay").with(1);
 }
 
 #[test]

@@ -63,7 +63,7 @@ fn a_timeline_has_its_operations_faults_and_log_lines() {
 #[needs(python3, ptrace)]
 #[test]
 fn old_worlds_fail_until_their_program_is_fixed() {
-    on_two_threads(&["3", "4", "5", "7", "8"], |version| {
+    on_two_threads(&["3", "4", "5", "7", "8", "9", "10"], |version| {
         let place = place_with(&[&format!("worlds/{version}"), "store"]);
         let replay = format!("replay {version} --nearby-runs 2");
         place.run(&replay).with(1).says("not linearizable");
@@ -155,6 +155,8 @@ fn regression_files_keep_what_each_version_has_added() {
     let fifth = entry("5").script.unwrap();
     assert!(fifth.has_tcp_timers && fifth.warm_up.is_some());
     assert_eq!(fifth.lasts_us, Some(1_540_011));
+
+    assert_eq!(entry("6").date, "2028-02-29T23:59:00Z".parse().ok());
 }
 
 #[test]

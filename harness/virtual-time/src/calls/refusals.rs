@@ -18,7 +18,7 @@ use super::Call;
 use super::table::row;
 use crate::supervisor::log::log;
 use crate::supervisor::{Supervisor, program_name, system};
-use crate::{Ending, Gap};
+use crate::{Ending, Gap, LateRefusal};
 
 /// For how many calls of a process a refusal explains its failure. Programs try many features while they start, and a
 /// later crash is their own. A call that is not in the table explains any later failure.
@@ -52,8 +52,10 @@ impl Supervisor {
         };
         let program = program_name(call.process);
         log!(self, Debug, "refuse {name} of {program}: {error:?}");
-        self.refused
+        let is_new = self
+            .refused
             .insert(format!("{program}: {name}: {error:?}\n"));
+        self.note_late_refusal(call, &program, &name, is_new);
         if call.canonical == libc::SYS_io_uring_setup {
             self.gaps.insert(Gap::IoUring);
         }
@@ -82,6 +84,24 @@ impl Supervisor {
             });
         }
         error
+    }
+
+    /// Records a refusal during the test for each host, unless the program had met it before the test.
+    fn note_late_refusal(&mut self, call: &Call, program: &str, name: &str, is_new: bool) {
+        let (host, at_ns) = (self.host_of(call), self.since_beginning());
+        let hosts = Vec::from_iter(self.gaps.iter().filter_map(|gap| match gap {
+            Gap::Refusal(it) if it.program == program && it.call == name => Some(it.host),
+            _ => None,
+        }));
+
+        if at_ns > 0 && (is_new || !hosts.is_empty()) && !hosts.contains(&host) {
+            self.gaps.insert(Gap::Refusal(LateRefusal {
+                program: program.to_owned(),
+                call: name.to_owned(),
+                host,
+                at_ns,
+            }));
+        }
     }
 
     /// Returns a descriptor for the same open file as one of the caller's. If this machine does not allow that, the call

@@ -15,7 +15,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes};
 use super::{Call, CallResult, Handler, Reply};
 use crate::abi::{Statfs, Statx, Timespec};
 use crate::arch::Stat;
-use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, Time};
+use crate::kernel::{FileId, Kind, ObjectId, Time};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Supervisor};
 
@@ -263,7 +263,9 @@ impl Supervisor {
 
         let status = &mut self.file_status;
         let modified = status.modified.get(&(*file.device, *file.inode)).copied();
-        let date = modified.filter(|_| object.is_none()).unwrap_or(BEGINNING);
+        let date = modified
+            .filter(|_| object.is_none())
+            .unwrap_or(self.kernel.clocks.beginning);
         for (index, time) in file.times.iter_mut().enumerate() {
             let real = (time.seconds as i64, time.nanoseconds as u32);
             let varies = index == 0 || object.is_some() || status.is_from_this_run(real);

@@ -23,8 +23,8 @@ pub(crate) enum Row {
     Succeeds,
     /// The call fails with this error, and programs then do without it. The refusal is recorded.
     Without(Errno),
-    /// The call fails with `ENOSYS`. Runtimes try it at every start and never need it, so it is not recorded.
-    Absent,
+    /// The call fails with this error, as on any Linux machine without an optional feature. That is no refusal.
+    Absent(Errno),
     /// This function answers it.
     Answer(fn(&mut Supervisor, &Call) -> CallResult),
 }
@@ -89,7 +89,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::sched_getaffinity, answer!(time::sched_getaffinity)),
     (Sysno::sched_setaffinity, Succeeds),
     (Sysno::getcpu, answer!(time::getcpu)),
-    (Sysno::rseq, Absent),
+    (Sysno::rseq, Absent(Errno::ENOSYS)),
     (Sysno::clone, Kernel),
     (Sysno::clone3, Kernel),
     (Sysno::exit, Kernel),
@@ -148,8 +148,8 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::personality, Kernel),
     (Sysno::ioprio_get, Kernel),
     (Sysno::ioprio_set, Kernel),
-    (Sysno::pidfd_open, Absent),
-    (Sysno::pidfd_send_signal, Absent),
+    (Sysno::pidfd_open, Without(Errno::ENOSYS)),
+    (Sysno::pidfd_send_signal, Without(Errno::ENOSYS)),
     (Sysno::pidfd_getfd, Without(Errno::ENOSYS)),
     // Signals.
     (Sysno::kill, answer!(signals::kill)),
@@ -184,7 +184,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::get_mempolicy, Kernel),
     (Sysno::set_mempolicy, Kernel),
     (Sysno::mbind, Kernel),
-    (Sysno::pkey_alloc, Absent),
+    (Sysno::pkey_alloc, Absent(Errno::ENOSPC)),
     (Sysno::shmget, Kernel),
     (Sysno::shmat, Kernel),
     (Sysno::shmdt, Kernel),
@@ -233,7 +233,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::io_submit, answer!(aio::io_submit)),
     (Sysno::io_cancel, answer!(aio::io_cancel)),
     (Sysno::io_getevents, answer!(aio::io_getevents)),
-    (Sysno::io_pgetevents, Absent),
+    (Sysno::io_pgetevents, Without(Errno::ENOSYS)),
     (Sysno::io_uring_setup, Without(Errno::ENOSYS)),
     // Waiting for several descriptors.
     (Sysno::epoll_create1, answer!(poll::epoll_create1)),
@@ -257,7 +257,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getsockopt, answer!(options::getsockopt)),
     // Files.
     (Sysno::openat, answer!(files::openat)),
-    (Sysno::openat2, Absent),
+    (Sysno::openat2, Without(Errno::ENOSYS)),
     (Sysno::fstat, answer!(status::stat)),
     (FSTATAT, answer!(status::stat)),
     (Sysno::statx, answer!(status::stat)),
@@ -284,7 +284,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::mknodat, Kernel),
     (Sysno::fchmod, Kernel),
     (Sysno::fchmodat, Kernel),
-    (Sysno::fchmodat2, Absent),
+    (Sysno::fchmodat2, Without(Errno::ENOSYS)),
     (Sysno::fchown, Kernel),
     (Sysno::fchownat, Kernel),
     (Sysno::umask, Kernel),

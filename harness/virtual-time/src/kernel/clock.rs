@@ -10,9 +10,7 @@ use super::time::{NEVER, SECOND, Time};
 use crate::draw::KeyedRng;
 use crate::hosts::Host;
 
-/// The date at which the world begins, in nanoseconds since 1970.
-pub(crate) const BEGINNING: u64 = 1_800_000_000 * SECOND;
-/// How long the world's own machine has been running at that time. Hosts that were never booted are part of it.
+/// How long the world's own machine has been running when the world begins. Hosts that were never booted are part of it.
 pub(crate) const UPTIME: u64 = 1000 * SECOND;
 
 /// At its first boot, a host has been running for up to this much longer.
@@ -85,6 +83,8 @@ struct Boot {
 /// The clocks of all hosts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clocks {
+    /// The date at which the world begins, in nanoseconds since 1970.
+    pub(crate) beginning: Time,
     /// By the world's time.
     oscillators: BTreeMap<Host, Course>,
     /// By the host's oscillator.
@@ -97,7 +97,7 @@ impl Clocks {
         match clock {
             Clock::Date(host) => {
                 let set = self.dates.get(&host).copied();
-                set.unwrap_or(Course::steady(0, BEGINNING))
+                set.unwrap_or(Course::steady(0, self.beginning))
             }
             Clock::Uptime(host) => {
                 let boot = self.boots.get(&host);
@@ -141,7 +141,7 @@ impl Clocks {
         );
         let course = Course {
             since: ticks,
-            shown: (BEGINNING + ticks).saturating_add_signed(ahead_ns),
+            shown: (self.beginning + ticks).saturating_add_signed(ahead_ns),
             rate_ppm,
         };
         self.dates.insert(host, course);
@@ -202,9 +202,18 @@ impl Clocks {
 mod tests {
     use super::*;
 
+    const BEGINNING: Time = 1_000_000 * SECOND;
+
+    fn clocks() -> Clocks {
+        Clocks {
+            beginning: BEGINNING,
+            ..Clocks::default()
+        }
+    }
+
     #[test]
     fn a_slow_monotonic_clock_delays_timeouts_and_never_goes_back() {
-        let (mut clocks, uptime) = (Clocks::default(), Clock::Uptime(1));
+        let (mut clocks, uptime) = (clocks(), Clock::Uptime(1));
         clocks.boot(1, 0, 800_000, KeyedRng::new(0, crate::draw::Domain::Random));
         let start = clocks.read(uptime, 0);
         assert_eq!(clocks.read(uptime, 10 * SECOND), start + 8 * SECOND);
@@ -220,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_date_is_ahead_by_its_jump_and_what_it_gained_since() {
-        let (mut clocks, date) = (Clocks::default(), Clock::Date(1));
+        let (mut clocks, date) = (clocks(), Clock::Date(1));
         assert!(clocks.set_date(1, 10 * SECOND, 5 * SECOND as i64, 2_000_000));
         assert_eq!(clocks.read(date, 13 * SECOND), BEGINNING + 21 * SECOND);
         assert_eq!(clocks.when(date, BEGINNING + 25 * SECOND), 15 * SECOND);

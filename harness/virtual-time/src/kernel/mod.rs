@@ -33,7 +33,7 @@ use std::mem::take;
 use nix::errno::Errno;
 
 pub(crate) use address::{Address, FileId};
-pub(crate) use clock::{BEGINNING, Clock, Clocks, UPTIME};
+pub(crate) use clock::{Clock, Clocks, UPTIME};
 pub(crate) use datagram::Datagrams;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use futex::{Futexes, Waiter, Word};

@@ -196,11 +196,14 @@ impl Kernel {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{BEGINNING, UPTIME};
+    use super::super::UPTIME;
     use super::*;
+
+    const BEGINNING: Time = 1_000_000;
 
     fn timer(clock: Clock, next: Time, period: Time, reports_jumps: bool) -> (Kernel, ObjectId) {
         let mut kernel = Kernel::new(1);
+        kernel.clocks.beginning = BEGINNING;
         let id = kernel.create(Kind::Timer(Timer::new(0)));
         let schedule = Schedule {
             clock,

@@ -129,7 +129,7 @@ impl Supervisor {
             Some(Row::Answer(handler)) => handler(self, call),
             Some(Row::Kernel) => users::answer(self, call),
             Some(Row::Succeeds) => Ok(Reply::Result(0)),
-            Some(Row::Absent) => Err(Errno::ENOSYS),
+            Some(Row::Absent(error)) => Err(error),
             Some(Row::Without(error)) => Err(self.refuse(call, "", error)),
             None => Err(self.refuse(call, "", Errno::ENOSYS)),
         };

@@ -45,7 +45,7 @@ impl Supervisor {
     }
 
     /// Returns the time since the test began, or 0 before that.
-    pub(super) fn since_beginning(&self) -> Time {
+    pub(crate) fn since_beginning(&self) -> Time {
         self.kernel.now - self.branches.began.unwrap_or(self.kernel.now)
     }
 

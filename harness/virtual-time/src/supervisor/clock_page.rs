@@ -34,7 +34,7 @@ use super::system::{self, Status, Until};
 use crate::arch::injected::{ADDRESS, CODE, CODE_OFFSET, LONGEST_READING, READING};
 use crate::arch::patches::{self, FUNCTIONS};
 use crate::arch::{Registers, SYSCALL, instructions, page_size};
-use crate::kernel::{BEGINNING, Time, UPTIME};
+use crate::kernel::{Time, UPTIME};
 use crate::memory;
 
 /// The room for the calls that the supervisor makes a program execute. The file ends with it, at a multiple of
@@ -93,7 +93,7 @@ pub(super) struct ClockPage {
 
 impl ClockPage {
     /// Creates the file, and maps the time into this process too.
-    pub(super) fn new() -> io::Result<Self> {
+    pub(super) fn new(beginning: Time) -> io::Result<Self> {
         let file = File::options()
             .read(true)
             .write(true)
@@ -101,7 +101,7 @@ impl ClockPage {
             .open(PATH)?;
         file.set_len(LENGTH)?;
         let times =
-            [0, BEGINNING, UPTIME, 0, 0, NO_DESCRIPTOR, NO_DESCRIPTOR].map(u64::to_le_bytes);
+            [0, beginning, UPTIME, 0, 0, NO_DESCRIPTOR, NO_DESCRIPTOR].map(u64::to_le_bytes);
         file.write_all_at(&times.concat(), 0)?;
         file.write_all_at(TEXT_FILE.as_bytes(), TEXT_FILE_NAME - ADDRESS)?;
         file.write_all_at(&CODE, CODE_OFFSET)?;

@@ -31,7 +31,7 @@ use super::{Process, Supervisor, Thread, probe, start, system, watchdog};
 use crate::arch::instructions;
 use crate::calls::limits::FILES_MAX;
 use crate::machine::Lack;
-use crate::{BLOCKED, Error, FOLDER, Gap, Outcome, REFUSED_CALLS, World, memory};
+use crate::{BLOCKED, Error, FOLDER, Gap, Outcome, PRIVATE, REFUSED_CALLS, World, memory};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
 pub(crate) const USER: u32 = 1000;
@@ -248,6 +248,7 @@ fn start_world(world: &World, trace: Option<File>, log: Log) -> Result<Superviso
         .duration_since(UNIX_EPOCH);
     let started = started.map_err(|_| Report::Obstacle(Obstacle::Clock, nix::libc::EINVAL))?;
 
+    fs::create_dir(PRIVATE).map_err(Report::failed)?;
     for (name, text) in &world.files {
         fs::write(Path::new(FOLDER).join(name), text).map_err(Report::failed)?;
     }
@@ -266,7 +267,7 @@ fn start_world(world: &World, trace: Option<File>, log: Log) -> Result<Superviso
         .stdin(Stdio::null())
         .stdout(file(STDOUT)?)
         .stderr(file(STDERR)?);
-    let clock = ClockPage::new().map_err(Report::obstacle(Obstacle::Mount))?;
+    let clock = ClockPage::new(world.beginning_ns()).map_err(Report::obstacle(Obstacle::Mount))?;
     // Programs do this too, but their errors cannot be told apart.
     system::fix_addresses().map_err(Report::obstacle(Obstacle::Addresses))?;
     let first = start::start(&mut command, world).map_err(|error| match error.raw_os_error() {

@@ -23,7 +23,7 @@ use super::log::Line;
 use super::{probe, system};
 use crate::cpu::{Consumer, USED};
 use crate::machine::Forbidden;
-use crate::{Error, Outcome, World};
+use crate::{Error, FOLDER, Outcome, PRIVATE, World};
 
 /// The files with the output of the first program.
 pub(super) const STDOUT: &str = "stdout";
@@ -238,7 +238,9 @@ impl Link {
             (outcome.stdout, outcome.stderr) = (stdout, stderr);
         }
         if let Some(path) = &world.results {
-            copy(&folder, path).map_err(|error| Error::Results {
+            let private = Path::new(PRIVATE).strip_prefix(FOLDER);
+            let private = folder.join(private.expect("it is a part of the folder"));
+            copy(&folder, path, &private).map_err(|error| Error::Results {
                 path: path.clone(),
                 error,
             })?;
@@ -261,18 +263,21 @@ pub(super) fn lost(error: io::Error) -> Error {
     Error::Supervisor(error.to_string())
 }
 
-/// Copies a folder with its content. Skips special files, and files that their owner may not read.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+/// Copies a folder with its content. Skips special files, files that their owner may not read, and what is [`PRIVATE`].
+/// `twins` is the place of the folder's twins there.
+fn copy(from: &Path, to: &Path, twins: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
-        let is_copied = kind.is_dir() || kind.is_file();
+        let twin = twins.join(entry.file_name());
+        let is_copied = kind.is_dir() && entry.path() != twins
+            || kind.is_file() && !has_same_content(&entry.path(), &twin);
         let Some(source) = is_copied.then(|| File::open(entry.path()).ok()).flatten() else {
             continue;
         };
         if kind.is_dir() {
-            copy(&entry.path(), &target)?;
+            copy(&entry.path(), &target, &twin)?;
         } else {
             let target = File::create(target)?;
             for_each_block(&source, &mut |at, block| target.write_all_at(block, at))?;
@@ -280,6 +285,10 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+fn has_same_content(file: &Path, twin: &Path) -> bool {
+    fs::read(twin).is_ok_and(|content| fs::read(file).is_ok_and(|it| it == content))
 }
 
 /// Calls a function with each block of a file that is not all zeros, and with its offset. For example, a log of etcd has

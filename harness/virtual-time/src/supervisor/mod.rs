@@ -164,6 +164,7 @@ impl Supervisor {
         first: i32,
     ) -> Self {
         let mut kernel = Kernel::new(world.seed);
+        kernel.clocks.beginning = world.beginning_ns();
         kernel.journal.is_on = world.listens || world.journal.is_some();
         let mut branches = branch::Branches::default();
         branches.pending = world.changes();

@@ -9,13 +9,16 @@
 //! | `/sys` | one processor, and no other devices or control groups |
 //! | others | files that are [shown](World::show) at another path |
 
+use std::ffi::CString;
 use std::fs::{self, DirEntry, File};
 use std::io;
 use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{chroot, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::sched::{CloneFlags, unshare};
 
 use super::system;
 use crate::{FOLDER, World};
@@ -23,6 +26,7 @@ use crate::{FOLDER, World};
 /// The name of the machine.
 pub(crate) const NAME: &str = "world";
 pub(super) const SHARED_MEMORY: &str = "/dev/shm";
+const TEMPORARY: &str = "/tmp";
 const HOSTS: &str = "/etc/hosts";
 const PROCESSORS: &str = "/sys/devices/system/cpu";
 const NOTHING: Option<&str> = None;
@@ -46,26 +50,12 @@ pub(super) fn path_of(file: &impl AsRawFd) -> PathBuf {
 /// Creates the world's view in this process's mount namespace. Returns the file system that stores the changes below
 /// `/tmp`, which has no path.
 pub(super) fn mount_all(world: &World) -> io::Result<File> {
-    mount(
-        NOTHING,
-        "/",
-        NOTHING,
-        MsFlags::MS_REC | MsFlags::MS_PRIVATE,
-        NOTHING,
-    )?;
-    system::set_read_only(c"/")?;
-    let careful = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
-    mount(Some("proc"), "/proc", Some("proc"), careful, NOTHING)?;
+    make_read_only(MsFlags::MS_PRIVATE)?;
     let shown = world.shown.iter().map(|(real, _)| File::open(real));
     let shown = shown.collect::<io::Result<Vec<_>>>()?;
 
-    let hidden = Path::new(SHARED_MEMORY);
-    mount_memory(hidden)?;
-    let layers = File::open(hidden)?;
-    let temporary = Path::new("/tmp");
-    if mount_changeable(temporary, temporary, &hidden.join("tmp")).is_err() {
-        mount_in_pieces(temporary, &world.directory, hidden)?;
-    }
+    let (hidden, temporary) = (Path::new(SHARED_MEMORY), Path::new(TEMPORARY));
+    let layers = mount_temporary(&world.directory)?;
     for (index, (real, (_, at))) in shown.iter().zip(&world.shown).enumerate() {
         let is_folder = real.metadata()?.is_dir();
         make_place(at, is_folder)?;
@@ -94,6 +84,60 @@ pub(super) fn mount_all(world: &World) -> io::Result<File> {
             fs::write(format!("{PROCESSORS}/{list}"), "0\n")?;
         }
         system::set_read_only(c"/sys")?;
+    }
+    Ok(layers)
+}
+
+/// Creates the view of [`crate::protect_files`]. Later mounts of the other threads appear in it, if they share theirs.
+pub(crate) fn protect_files(writable: &[&Path]) -> io::Result<()> {
+    let directory = std::env::current_dir()?;
+    unshare(CloneFlags::CLONE_NEWNS)?;
+    make_read_only(MsFlags::MS_SLAVE)?;
+    bind(Path::new("/proc/sys"), Path::new("/proc/sys"))?;
+    system::set_read_only(c"/proc/sys")?;
+
+    let folders = writable.iter().map(File::open);
+    let folders = folders.collect::<io::Result<Vec<_>>>()?;
+    mount_temporary(&directory)?;
+    umount2(SHARED_MEMORY, MntFlags::MNT_DETACH)?;
+    mount_memory(Path::new(SHARED_MEMORY))?;
+
+    for (folder, at) in folders.iter().zip(writable) {
+        fs::create_dir_all(at)?;
+        bind(&path_of(folder), at)?;
+        system::set_writable(&CString::new(at.as_os_str().as_bytes())?)?;
+    }
+    std::env::set_current_dir(directory)
+}
+
+/// Makes all mounts read-only but a new `/proc`, and ends their `propagation` to other namespaces.
+fn make_read_only(propagation: MsFlags) -> io::Result<()> {
+    mount(
+        NOTHING,
+        "/",
+        NOTHING,
+        MsFlags::MS_REC | propagation,
+        NOTHING,
+    )?;
+    system::set_read_only(c"/")?;
+
+    let careful = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
+    Ok(mount(
+        Some("proc"),
+        "/proc",
+        Some("proc"),
+        careful,
+        NOTHING,
+    )?)
+}
+
+/// Makes `/tmp` changeable. Returns the file system for the changes, which is mounted at [`SHARED_MEMORY`] for now.
+fn mount_temporary(directory: &Path) -> io::Result<File> {
+    let (hidden, temporary) = (Path::new(SHARED_MEMORY), Path::new(TEMPORARY));
+    mount_memory(hidden)?;
+    let layers = File::open(hidden)?;
+    if mount_changeable(temporary, temporary, &hidden.join("tmp")).is_err() {
+        mount_in_pieces(temporary, directory, hidden)?;
     }
     Ok(layers)
 }

@@ -387,9 +387,18 @@ pub(super) fn set_alarm(next: Duration, period: Duration) -> io::Result<()> {
 
 /// Makes everything that is mounted at or below a path read-only.
 pub(super) fn set_read_only(path: &CStr) -> io::Result<()> {
+    change_mounts(path, libc::MOUNT_ATTR_RDONLY, 0)
+}
+
+/// Undoes [`set_read_only`].
+pub(super) fn set_writable(path: &CStr) -> io::Result<()> {
+    change_mounts(path, 0, libc::MOUNT_ATTR_RDONLY)
+}
+
+fn change_mounts(path: &CStr, attr_set: u64, attr_clr: u64) -> io::Result<()> {
     let attributes = libc::mount_attr {
-        attr_set: libc::MOUNT_ATTR_RDONLY,
-        attr_clr: 0,
+        attr_set,
+        attr_clr,
         propagation: 0,
         userns_fd: 0,
     };

@@ -187,7 +187,7 @@ CASE(asynchronous_io) {
     CALL(io_submit, context, 1, list);
     request = (struct iocb){.aio_lio_opcode = IOCB_CMD_POLL, .aio_fildes = udp(), .aio_buf = POLLOUT};
     DIFFERS("aio", -EINVAL, io_submit, context, 1, list);
-    DIFFERS("absent", -ENOSYS, io_pgetevents, context, 0, 1, done);
+    DIFFERS("unsupported", -ENOSYS, io_pgetevents, context, 0, 1, done);
     CALL(io_destroy, context);
     CALL(io_destroy, context);
     DIFFERS("unsupported", -ENOSYS, io_uring_setup, 0, NULL);

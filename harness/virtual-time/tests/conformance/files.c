@@ -19,7 +19,7 @@ CASE(opening) {
     CALL(openat, AT_FDCWD, "link", O_RDWR);
     memset(buffer, 'x', 5000);
     CALL(openat, AT_FDCWD, buffer);
-    DIFFERS("absent", -ENOSYS, openat2, AT_FDCWD, "new");
+    DIFFERS("unsupported", -ENOSYS, openat2, AT_FDCWD, "new");
     DIFFERS("unsupported", -EOPNOTSUPP, name_to_handle_at, AT_FDCWD, "new");
 }
 
@@ -179,7 +179,7 @@ CASE(modes) {
     CALL(fchown, file, 0, 0);
     CALL(fchownat, AT_FDCWD, "file", -1, 1000);
     CALL(fchownat, AT_FDCWD, "missing");
-    DIFFERS("absent", -ENOSYS, fchmodat2, AT_FDCWD, "file");
+    DIFFERS("unsupported", -ENOSYS, fchmodat2, AT_FDCWD, "file");
 }
 
 CASE(attributes) {

@@ -31,7 +31,7 @@ CASE(mappings) {
     CALL(set_mempolicy, 0);
     CALL(set_mempolicy, 99);
     CALL(mbind, 1, page);
-    DIFFERS("absent", -ENOSYS, pkey_alloc);
+    DIFFERS("absent", -ENOSPC, pkey_alloc);
     DIFFERS("unsupported", -ENOSYS, userfaultfd, ODD);
 }
 

@@ -179,8 +179,8 @@ CASE(settings) {
 
 CASE(refused_calls) {
     DIFFERS("absent", -ENOSYS, rseq);
-    DIFFERS("absent", -ENOSYS, pidfd_open, getpid());
-    DIFFERS("absent", -ENOSYS, pidfd_send_signal, CLOSED);
+    DIFFERS("unsupported", -ENOSYS, pidfd_open, getpid());
+    DIFFERS("unsupported", -ENOSYS, pidfd_send_signal, CLOSED);
     DIFFERS("unsupported", -ENOSYS, pidfd_getfd, CLOSED);
     DIFFERS("unsupported", -EINVAL, seccomp, 2, 0, INT(0));
     DIFFERS("unsupported", -ENOSYS, landlock_create_ruleset, NULL, 0, 1);

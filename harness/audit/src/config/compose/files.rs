@@ -11,7 +11,6 @@ use super::service::{Read, only_known, text};
 use super::variables::Variables;
 use super::yaml::{self, MergeTag, Value, Yaml};
 use super::{OURS, plain};
-use crate::config::limits::read_file;
 
 /// The most files that are read, and the longest chain of `include` or `extends`.
 const FILES_MAX: usize = 256;
@@ -95,7 +94,9 @@ impl Files {
             )));
         }
         let path = self.path(name, "path")?;
-        let text = read_file(&path)
+        let text = variables
+            .sources
+            .read(&path)
             .map_err(|error| name.wrong(format!("cannot read {}: {error}", path.display())))?;
         let mut top = self.parse(&text, &path, folder.unwrap_or(folder_of(&path)))?;
         self.fill(&mut top, variables)?;
@@ -179,7 +180,7 @@ impl Files {
             .map(|it| self.path(it, "env_file"));
         let mut paths = given.collect::<Read<Vec<_>>>()?;
         if paths.is_empty() {
-            paths.extend(Some(folder.join(".env")).filter(|it| it.is_file()));
+            paths.extend(Some(folder.join(".env")).filter(|it| variables.sources.is_file(it)));
         }
         variables
             .add_defaults(&paths)

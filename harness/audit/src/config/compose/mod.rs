@@ -36,6 +36,7 @@ use self::yaml::Yaml;
 use super::environment::is_recorded;
 use super::error::{ConfigError, Source};
 use super::group::Group;
+use crate::Sources;
 use crate::output::file_name;
 
 const OURS: &str = "x-tribunal";
@@ -84,11 +85,17 @@ pub(super) fn read(
     path: &Path,
     here: &Path,
     given: BTreeMap<String, String>,
+    sources: &Sources,
 ) -> Result<Composed, String> {
     let mut files = Files::default();
+    let variables = Variables {
+        given,
+        sources: sources.clone(),
+        ..Variables::default()
+    };
     let composed = files
         .parse(text, path, here)
-        .and_then(|top| compose(top, &mut files, here, given));
+        .and_then(|top| compose(top, &mut files, here, variables));
     let files = files
         .all
         .into_iter()
@@ -112,14 +119,10 @@ fn compose(
     mut top: Yaml,
     files: &mut Files,
     here: &Path,
-    given: BTreeMap<String, String>,
+    mut variables: Variables,
 ) -> Result<Composed, ConfigError> {
-    let mut variables = Variables {
-        given,
-        ..Variables::default()
-    };
     let defaults = here.join(".env");
-    if defaults.is_file() {
+    if variables.sources.is_file(&defaults) {
         variables
             .add_defaults(&[defaults])
             .map_err(|why| (0, why))?;

@@ -285,7 +285,7 @@ impl Project<'_> {
                     )));
                 }
             };
-            if path.exists() || flag(file, "required")? != Some(false) {
+            if self.variables.sources.is_file(&path) || flag(file, "required")? != Some(false) {
                 all.extend(
                     self.variables
                         .read(&path, is_raw)

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use tribunal_engine::util::secrets;
+
 use super::yaml::{Value, Yaml};
+use crate::Sources;
 use crate::config::error::ConfigError;
-use crate::config::limits::read_file;
 use crate::output::shown;
 
 /// The most variables within each other, and the most bytes that all of them may expand to.
@@ -26,6 +28,8 @@ pub(super) struct Variables {
     /// The number of expansions under way, and the size of all so far.
     pub(super) depth: usize,
     pub(super) bytes: usize,
+    /// The files of the subject, some of which define variables.
+    pub(super) sources: Sources,
 }
 
 /// A variable in a file. One without a value is taken from the variables of the Compose file.
@@ -53,6 +57,11 @@ fn closing_brace(text: &str) -> Option<usize> {
 impl Variables {
     pub(super) fn get(&mut self, name: &str) -> Option<String> {
         self.used.insert(name.to_owned());
+        self.look_up(name)
+            .inspect(|value| secrets::note_value(name, value))
+    }
+
+    fn look_up(&mut self, name: &str) -> Option<String> {
         if let Some(value) = self.given.get(name) {
             return Some(value.clone());
         }
@@ -185,9 +194,11 @@ impl Variables {
 
     /// Reads a file of variables. If it `is_raw`, quotes and `$` have no meaning.
     pub(super) fn read(&mut self, path: &Path, is_raw: bool) -> Result<Vec<Assignment>, String> {
-        let text =
-            read_file(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-        tribunal_engine::util::secrets::note_file(&text);
+        let text = self
+            .sources
+            .read(path)
+            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        secrets::note_file(&text);
         let text = super::plain(&text);
         self.assignments(&text, is_raw).map_err(|(rest, why)| {
             let line = 1 + text[..text.len() - rest].matches('\n').count();

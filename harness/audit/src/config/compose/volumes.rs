@@ -2,6 +2,8 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use tribunal_engine::util::secrets;
+
 use super::Project;
 use super::service::{Read, flag, text};
 use super::yaml::{Value, Yaml};
@@ -39,16 +41,22 @@ impl Project<'_> {
         }
         let name = yaml.get("source").unwrap_or(yaml).text(kind)?;
         let declared = self.declared(kind, name).cloned().unwrap_or_default();
-        let variable = text(&declared, "environment")?.and_then(|name| self.variables.get(&name));
-        let source = match (declared.get("file"), text(&declared, "content")?.or(variable)) {
-(Some(file), _) => {
-let source = VolumeSource::of_path(file.text("file")?, &self.files.of(file).folder);
-if let VolumeSource::Host(path) = &source && !path.exists() { return Err(file.wrong(format!("{} does not exist", path.display()))); }
-source
-}
-(None, Some(content)) => VolumeSource::Text(content),
-(None, None) => return Err(yaml.wrong(format!("`{name}` needs `file`, `content`, or an `environment` variable that is set, in the top-level `{kind}`"))),
-};
+        let variable = text(&declared, "environment")?;
+        let content = text(&declared, "content")?;
+        if kind == "secrets" {
+            variable.iter().for_each(|it| secrets::declare(it));
+        }
+
+        let variable = variable.and_then(|it| self.variables.get(&it));
+        let source = match (declared.get("file"), content.or(variable)) {
+            (Some(file), _) => self.existing_file(file)?,
+            (None, Some(content)) => VolumeSource::Text(content),
+            (None, None) => {
+                let needed = "`file`, `content`, or an `environment` variable that is set";
+                let why = format!("`{name}` needs {needed}, in the top-level `{kind}`");
+                return Err(yaml.wrong(why));
+            }
+        };
 
         let target = Path::new(folder).join(text(yaml, "target")?.as_deref().unwrap_or(name));
         let volume =
@@ -57,6 +65,15 @@ source
             is_read_only: true,
             ..volume
         })
+    }
+
+    fn existing_file(&self, file: &Yaml) -> Read<VolumeSource> {
+        match VolumeSource::of_path(file.text("file")?, &self.files.of(file).folder) {
+            VolumeSource::Host(path) if !path.exists() => {
+                Err(file.wrong(format!("{} does not exist", path.display())))
+            }
+            source => Ok(source),
+        }
     }
 
     fn volume(&self, yaml: &Yaml) -> Read<Volume> {

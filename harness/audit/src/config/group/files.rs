@@ -2,8 +2,10 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use tribunal_engine::util::secrets;
+
+use crate::Sources;
 use crate::config::error::{ConfigError, Text, ensure, wrong};
-use crate::config::limits::read_file;
 use crate::config::tables::NodeTable;
 use crate::config::tables::node::FileSource;
 
@@ -36,6 +38,7 @@ impl NodeTable {
     pub(super) fn node_files(
         &self,
         here: &Path,
+        sources: &Sources,
         is_local: bool,
     ) -> Result<Vec<NodeFile>, ConfigError> {
         let mut files = Vec::new();
@@ -49,7 +52,7 @@ impl NodeTable {
                     text.clone()
                 }
                 FileSource::Path { template } => {
-                    read_file(beside(here, template)).map_err(|error| {
+                    sources.read(&beside(here, template)).map_err(|error| {
                         wrong(
                             name,
                             format!("cannot read the template `{template}`: {error}"),
@@ -57,6 +60,7 @@ impl NodeTable {
                     })?
                 }
             };
+            secrets::note_template(name.get_ref(), &text);
             files.push(NodeFile {
                 name: name.clone(),
                 template: Some(text),

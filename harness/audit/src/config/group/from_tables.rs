@@ -7,6 +7,7 @@ use super::container::{ContainerSpec, Volume, VolumeSource};
 use super::{
     Condition, Dependency, Group, Health, Probe, Restart, STOP_TIMEOUT, Timing, signal_named,
 };
+use crate::Sources;
 use crate::config::error::{CommandLine, ConfigError, Text, ensure, named, wrong};
 use crate::config::image::HealthCheckConfig;
 use crate::config::placeholders::is_node_name;
@@ -20,7 +21,11 @@ use crate::config::tables::{
 
 impl Tables {
     /// Returns the groups of a subject file in the folder `here`, in the order of the file, and the names of all ports.
-    pub(crate) fn groups(&self, here: &Path) -> Result<(Vec<Group>, Vec<String>), ConfigError> {
+    pub(crate) fn groups(
+        &self,
+        here: &Path,
+        sources: &Sources,
+    ) -> Result<(Vec<Group>, Vec<String>), ConfigError> {
         let (mut groups, mut ports) = (Vec::new(), Vec::new());
         if let Some(table) = &self.node {
             if let Some(name) = self.group.keys().next() {
@@ -43,7 +48,7 @@ impl Tables {
                 .or(hosts)
                 .unwrap_or(3);
             let group = Group::new("", table.span().start, count);
-            groups.push(self.filled(group, table.get_ref(), &mut ports, here)?);
+            groups.push(self.filled(group, table.get_ref(), &mut ports, here, sources)?);
         } else if self.group.is_empty() {
             return Err((
                 0,
@@ -73,7 +78,7 @@ impl Tables {
             )?;
             ensure(table.count != Some(0), name, "`count` must be at least 1")?;
             let group = Group::new(text, name.span().start, table.count.unwrap_or(1));
-            groups.push(self.filled(group, table, &mut ports, here)?);
+            groups.push(self.filled(group, table, &mut ports, here, sources)?);
         }
         for (index, (_, table)) in tables.iter().enumerate() {
             if self.is_worker(&groups[index], table, &groups) {
@@ -130,6 +135,7 @@ impl Tables {
         table: &NodeTable,
         all: &mut Vec<String>,
         here: &Path,
+        sources: &Sources,
     ) -> Result<Group, ConfigError> {
         let words = |command: &CommandLine| command.get_ref().clone();
         group.command = table.command.as_ref().map(words);
@@ -152,7 +158,7 @@ impl Tables {
             |name: &Text| Dependency::new(name.get_ref(), Condition::Healthy, name.span().start);
         group.after = table.after.iter().map(after).collect();
         group.container = table.container(group.place, here)?;
-        group.files = table.node_files(here, self.hosts.is_none())?;
+        group.files = table.node_files(here, sources, self.hosts.is_none())?;
 
         if group.container.is_none() && !self.is_attached() {
             let none = Spanned::new(group.place..group.place, Vec::new());

@@ -86,6 +86,10 @@ pub(super) fn level(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "examples": usual})
 }
 
+pub(super) fn date(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({"type": "string", "examples": ["2028-02-29", "2028-02-29T23:59:00Z", "now"]})
+}
+
 pub(super) fn optional_faults(_: &mut SchemaGenerator) -> Schema {
     let names = names_besides(&[]);
     let pattern = format!("^({})(:.+)?$", names.join("|"));

@@ -33,7 +33,7 @@ use super::compose::{self, is_compose};
 use super::error::{ConfigError, Source, Text, wrong};
 use super::events::EventSettings;
 use super::group::Group;
-use super::limits::{check_durations, read_file};
+use super::limits::check_durations;
 use super::network_kind::NetworkKind;
 use super::placeholders::replace_placeholders;
 use super::tables::Tables;
@@ -42,6 +42,8 @@ use super::tables::test_template::NO_CLIENTS;
 use super::tables::workload::WorkloadTable;
 use super::test_template::Templates;
 use super::topology::{Addresses, ProcessOwner, RemoteHost};
+use crate::Sources;
+use crate::date::DateChoice;
 
 /// The timeout for a service that must complete before others start.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
@@ -73,6 +75,8 @@ pub struct Settings {
     pub(crate) variables: BTreeMap<String, String>,
     /// The network of the nodes, if the machine supports it.
     pub network: NetworkKind,
+    /// The date at which runs in virtual time begin, if the file sets it.
+    pub(crate) date: Option<DateChoice>,
     /// The file's own parameters, and their values.
     pub parameters: BTreeMap<Text, String>,
     /// The values that the command line has given to parameters and variables, with references in place of secrets.
@@ -102,27 +106,32 @@ fn reveal(name: &str, value: &str) -> Result<String, String> {
 impl Settings {
     /// Reads and validates a subject file, or a Compose file with these `variables`. An error names the line, what is
     /// wrong with it, and what to do.
-    pub fn read(path: impl AsRef<Path>, variables: &[(String, String)]) -> Result<Self, Failure> {
+    pub fn read(
+        path: impl AsRef<Path>,
+        variables: &[(String, String)],
+        sources: &Sources,
+    ) -> Result<Self, Failure> {
         let path = path.as_ref();
-        let text = read_file(path).map_err(|error| {
+        let text = sources.read(path).map_err(|error| {
             let hint = match error.kind() {
                 ErrorKind::NotFound => "; `tribunal init` writes an example",
                 _ => "",
             };
             Failure::cannot("read", path)(format!("{error}{hint}"))
         })?;
-        Self::parse_with(path, text, variables).map_err(Failure::usage)
+        Self::parse_with(path, text, variables, sources).map_err(Failure::usage)
     }
 
     #[cfg(test)]
     pub(crate) fn parse(path: impl AsRef<Path>, text: String) -> Result<Self, String> {
-        Self::parse_with(path, text, &[])
+        Self::parse_with(path, text, &[], &Sources::default())
     }
 
     pub(crate) fn parse_with(
         path: impl AsRef<Path>,
         text: String,
         variables: &[(String, String)],
+        sources: &Sources,
     ) -> Result<Self, String> {
         let path = path.as_ref();
         let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -137,7 +146,7 @@ impl Settings {
                 .iter()
                 .map(revealed)
                 .collect::<Result<_, String>>()?;
-            let read = compose::read(&text, path, here, variables)?;
+            let read = compose::read(&text, path, here, variables, sources)?;
             std::mem::take(&mut composed.insert(read).source)
         } else {
             Source {
@@ -162,10 +171,13 @@ impl Settings {
                 .attach_to_database(&source.text)
                 .map_err(|error| source.located(path, error))?;
         }
-        let settings = Self::from_tables(path, here, tables, composed)
+        let settings = Self::from_tables(path, here, tables, composed, sources)
             .map_err(|error| source.located(path, error))?;
         for (name, value) in &settings.parameters {
             secrets::note_value(name.get_ref(), value);
+        }
+        if settings.tables.client.get_ref().url.is_some() {
+            secrets::note_client_variables();
         }
         Ok(Self { source, ..settings })
     }
@@ -175,6 +187,7 @@ impl Settings {
         here: &Path,
         tables: Tables,
         composed: Option<compose::Composed>,
+        sources: &Sources,
     ) -> Result<Self, ConfigError> {
         tables.check()?;
         let remote_hosts = match &tables.hosts {
@@ -186,7 +199,7 @@ impl Settings {
         let mut ports = Vec::new();
         if !is_compose {
             composed.project = path.file_stem().unwrap_or_default().display().to_string();
-            (composed.groups, ports) = tables.groups(here)?;
+            (composed.groups, ports) = tables.groups(here, sources)?;
         }
 
         let mut settings = Self {
@@ -203,6 +216,7 @@ impl Settings {
             variables: composed.variables,
             remote_hosts,
             network: tables.network()?,
+            date: tables.date()?,
             parameters: tables.parameter_texts(),
             given: BTreeMap::new(),
             survives: tables.survives()?,
@@ -424,7 +438,11 @@ impl Settings {
     /// Returns the keys that the file sets, of those that have no effect in real time.
     pub fn keys_of_virtual_time(&self) -> Vec<&'static str> {
         let values = self.tables.faults.value_bytes_max;
-        Vec::from_iter(values.map(|_| "faults.value_bytes_max"))
+        let keys = [
+            values.map(|_| "faults.value_bytes_max"),
+            self.date.map(|_| "date"),
+        ];
+        keys.into_iter().flatten().collect()
     }
 }
 

@@ -50,6 +50,7 @@ use super::events::EventsTable;
 use super::network_kind::NetworkKind;
 use super::spanned::Spanned;
 use super::topology::ProcessOwner;
+use crate::date::DateChoice;
 
 /// A subject file, which describes a server to `tribunal audit`.
 #[derive(Debug, Deserialize)]
@@ -70,6 +71,9 @@ pub(crate) struct Tables {
     /// The consistency that the system promises. `--level` overrides it.
     #[cfg_attr(test, schemars(default, schema_with = "crate::config::schema::level"))]
     pub(crate) level: Option<Text>,
+    /// The date in UTC at which runs in virtual time begin, or `"now"`. `--date` overrides it.
+    #[cfg_attr(test, schemars(default, schema_with = "crate::config::schema::date"))]
+    date: Option<Spanned<toml::Value>>,
     /// The symptoms that are normal for this system, such as `"stop-timed-out"`.
     #[serde(default)]
     #[cfg_attr(test, schemars(schema_with = "crate::config::schema::harmless"))]
@@ -325,6 +329,18 @@ pub(crate) enum LogFormat {
 }
 
 impl Tables {
+    /// Returns the date, which may be written with or without quotes.
+    pub(crate) fn date(&self) -> Result<Option<DateChoice>, ConfigError> {
+        let parse = |date: &Spanned<toml::Value>| {
+            let text = match date.get_ref() {
+                toml::Value::String(text) => text.clone(),
+                other => other.to_string(),
+            };
+            text.parse().map_err(|why| wrong(date, why))
+        };
+        self.date.as_ref().map(parse).transpose()
+    }
+
     /// Returns every command outside the groups, with its owner.
     pub(crate) fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
         let of_nodes = self

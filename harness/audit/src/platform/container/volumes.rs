@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, Mount, resolve};
+use tribunal_virtual_time::{FOLDER, PRIVATE};
 
 use super::{Builder, Container, ROOTS, SHARED_VOLUMES, bind, create_place, created};
 use crate::config::group::container::{ContainerSpec, Volume, VolumeSource};
@@ -214,8 +215,14 @@ impl Builder<'_> {
             VolumeSource::Host(path) if path.is_file() && !store.is_written() => Ok(path.clone()),
             VolumeSource::Host(path) if path.is_file() => {
                 if !changes.exists() {
-                    create_place(&changes, true)?;
-                    fs::write(&changes, fs::read(path)?)?;
+                    // It may be a key. Because of its twin, it reaches the run's folder only if a program changes it.
+                    let twin = Path::new(PRIVATE)
+                        .join(changes.strip_prefix(FOLDER).map_err(io::Error::other)?);
+                    let content = fs::read(path)?;
+                    for copy in [&changes, &twin] {
+                        create_place(copy, true)?;
+                        fs::write(copy, &content)?;
+                    }
                     fs::set_permissions(&changes, fs::metadata(path)?.permissions())?;
                 }
                 Ok(changes)

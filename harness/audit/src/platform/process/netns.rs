@@ -12,9 +12,12 @@ use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 
 use rustix::fs::{Mode, OFlags, open};
 use rustix::ioctl::{Opcode, Setter, ioctl};
+use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space, unshare_unsafe};
 
 /// A network namespace in which programs can be started, and the device through which its packets pass.
@@ -70,14 +73,23 @@ pub(super) fn set_host_name(name: &str) -> io::Result<()> {
     Ok(())
 }
 
+/// Has a command killed when this thread ends, and with it the namespaces that it holds.
+pub(crate) fn end_with_parent(command: &mut Command) {
+    let arrange = || Ok(set_parent_process_death_signal(Some(Signal::KILL))?);
+    // SAFETY: the closure makes one system call, and neither allocates nor locks.
+    unsafe { command.pre_exec(arrange) };
+}
+
 // From linux/if_tun.h, linux/sockios.h and linux/if.h.
 const TUNSETIFF: Opcode = 0x4004_54ca;
+const SIOCADDRT: Opcode = 0x890b;
 const SIOCSIFFLAGS: Opcode = 0x8914;
 const SIOCSIFADDR: Opcode = 0x8916;
 const SIOCSIFNETMASK: Opcode = 0x891c;
 /// IP packets without a header before them.
 const TUN_WITHOUT_HEADER: u16 = 0x0001 | 0x1000;
 const UP: u16 = 1;
+const MULTICAST: u16 = 0x1000;
 const AF_INET: u16 = 2;
 
 /// A `struct ifreq`: a device's name in 16 bytes, and the parameters of the request.
@@ -91,6 +103,24 @@ fn ask<const OPCODE: Opcode>(file: impl AsFd, device: &str, what: &[u8]) -> io::
     // SAFETY: each of the four opcodes above takes a pointer to a `struct ifreq`, which it only reads here, or fills
     // within its size.
     unsafe { ioctl(file, Setter::<OPCODE, Request>::new(request)) }?;
+    Ok(())
+}
+
+/// Starts the loopback device of a new network namespace, and lets it carry multicast too.
+pub(crate) fn start_loopback() -> io::Result<()> {
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    ask::<SIOCSIFFLAGS>(&socket, "lo", &(UP | MULTICAST).to_ne_bytes())?;
+
+    // SAFETY: a `struct rtentry` has only numbers and a pointer, for which zero is valid.
+    let mut route: libc::rtentry = unsafe { std::mem::zeroed() };
+    for (address, first) in [(&mut route.rt_dst, 224_u8), (&mut route.rt_genmask, 240)] {
+        address.sa_family = AF_INET;
+        // The first two bytes are the port.
+        address.sa_data[2] = first as libc::c_char;
+    }
+    route.rt_dev = c"lo".as_ptr().cast_mut();
+    // SAFETY: this opcode only reads a `struct rtentry`, and the name that it points to.
+    unsafe { ioctl(&socket, Setter::<SIOCADDRT, libc::rtentry>::new(route)) }?;
     Ok(())
 }
 

@@ -23,6 +23,7 @@ use super::owner::{Processes, VARIABLE};
 use super::remote;
 use crate::config::topology::{ProcessOwner, RemoteHost};
 use crate::output::cannot_start;
+use crate::platform::sandbox::Sandbox;
 
 /// The time between two checks of the programs, and of whether the run should stop.
 pub(crate) const TICK: Duration = Duration::from_millis(20);
@@ -44,6 +45,8 @@ pub(crate) struct ProgramStart {
     /// The other machine on which it runs, if it does.
     pub(crate) remote: Option<RemoteHost>,
     pub(crate) inside: Inside,
+    /// The sandbox of its run in real time, if that has one.
+    pub(crate) sandbox: Option<Arc<Sandbox>>,
 }
 
 /// The view of a program in a world. In real time, only the host name applies.
@@ -171,13 +174,19 @@ impl ProgramStart {
             .process_group(0);
         self.place(&mut command)?;
 
-        let name = self.inside.identity.host_name.as_deref();
-        NetworkHost::enter(self.host.as_deref(), || {
-            if let (Some(_), Some(name)) = (&self.host, name) {
-                netns::set_host_name(name)?;
-            }
-            command.spawn()
-        })
+        let (host, name) = (self.host.clone(), self.inside.identity.host_name.clone());
+        let spawn = move |command: &mut Command| {
+            NetworkHost::enter(host.as_deref(), || {
+                if let (Some(_), Some(name)) = (&host, &name) {
+                    netns::set_host_name(name)?;
+                }
+                command.spawn()
+            })
+        };
+        match &self.sandbox {
+            Some(sandbox) => sandbox.spawn(command, spawn),
+            None => spawn(&mut command),
+        }
     }
 
     /// Makes a command start in its folder, so that its owner can be found.
@@ -295,6 +304,7 @@ mod tests {
             host: None,
             remote: None,
             inside: Inside::default(),
+            sandbox: None,
         };
         let (sender, receiver) = std::sync::mpsc::channel();
         let listener = Box::new(move |line| sender.send(line).unwrap());

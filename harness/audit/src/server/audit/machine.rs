@@ -6,9 +6,10 @@ use tribunal_report::exit::Failure;
 use super::Audit;
 use crate::clock::Clock;
 use crate::config::claims::needs_disks;
-use crate::server::{
-    NetworkKind, enter, entered_because, has_clocks, has_disks, has_namespaces, inside,
-};
+use crate::platform::namespaces::{Namespaces, entered_because};
+use crate::platform::private::PrivateFolder;
+use crate::platform::sandbox::Confinement;
+use crate::server::{NetworkKind, has_clocks, has_disks, inside};
 
 /// The features that a machine lacks, each with the reason. The default lacks none.
 #[derive(Clone, Debug, Default)]
@@ -21,6 +22,9 @@ pub struct Machine {
     pub no_clocks: Option<String>,
     /// The network of the namespaces that this process has entered.
     pub entered: Option<NetworkKind>,
+    /// The mechanism that confines programs in real time, if they need one.
+    pub confinement: Option<Confinement>,
+    pub(crate) private: PrivateFolder,
 }
 
 impl Audit {
@@ -59,8 +63,8 @@ impl Audit {
         }
     }
 
-    /// Tries out what the audit needs in this kind of time. For addresses and disks in real time, the program starts again
-    /// in namespaces of its own, and this function does not return.
+    /// Tries out what the audit needs in this kind of time. For a sandbox, addresses or disks in real time, the program
+    /// starts again in namespaces of its own, and this function does not return.
     pub fn prepare_machine(&self, clock: &Clock) -> Result<Machine, Failure> {
         self.check_capture(clock)?;
         let Clock::Real(reason) = clock else {
@@ -71,28 +75,46 @@ impl Audit {
             entered: inside(),
             ..Machine::default()
         };
-        let enter_if = |is_possible: Result<(), String>, network| match (is_possible, inside()) {
-            (Err(why), _) => Some(why),
-            (Ok(()), Some(_)) => None,
-            (Ok(()), None) => Some(enter(network, reason).to_string()),
-        };
-
-        let wanted = self.wanted_network();
-        if wanted != NetworkKind::Loopback && machine.entered.is_none() {
-            machine.no_namespaces = enter_if(has_namespaces(wanted), wanted);
+        let (network, is_sandbox) = (self.wanted_network(), self.needs_sandbox());
+        if network != NetworkKind::Loopback && machine.entered.is_none() {
+            machine.no_namespaces = Some(
+                Namespaces {
+                    network,
+                    is_sandbox,
+                }
+                .enter(reason),
+            );
         }
         let network = self.network(&machine)?;
+        if is_sandbox {
+            machine.confinement = Some(Confinement::enter(reason)?);
+        }
 
         if self.settings.other_machines().is_none() {
             let claimed = self.claimed();
             if needs_disks(&claimed) {
-                machine.no_disks = enter_if(has_disks(), network);
+                machine.no_disks = match has_disks() {
+                    Err(why) => Some(why),
+                    Ok(()) if machine.entered.is_some() => None,
+                    Ok(()) if is_sandbox => Some("the sandbox has no namespaces".to_owned()),
+                    Ok(()) => Some(Namespaces::open(network).enter(reason)),
+                };
             }
             if claimed.contains(&Capability::Clock) {
                 machine.no_clocks = has_clocks().err();
             }
         }
+
+        let private = PrivateFolder::create(&self.options.sources);
+        machine.private = private.map_err(Failure::cannot("write to", &std::env::temp_dir()))?;
         Ok(machine)
+    }
+
+    /// Returns whether real time needs a sandbox: the user has named neither `--real-time` nor servers to reach.
+    fn needs_sandbox(&self) -> bool {
+        !self.options.real_time
+            && self.settings.running_database().is_none()
+            && self.settings.other_machines().is_none()
     }
 
     /// Refuses to capture packets where there are none.

@@ -80,6 +80,8 @@ impl Audit {
                     )
                     .map_err(Failure::usage)?,
                 directory: directory.to_owned(),
+                private: machine.private.clone(),
+                confinement: machine.confinement,
                 limits: Default::default(),
                 search: SearchOptions {
                     shortens: self.has_usual_length(),
@@ -130,7 +132,7 @@ impl Audit {
             omissions.push(Limit::FaultsUnavailable {
                 faults: faults.to_owned(),
                 why,
-                is_requested: self.options.file.is_file() || !added.is_empty(),
+                is_requested: self.options.sources.has(&self.options.file) || !added.is_empty(),
             });
         };
         if self.settings.other_machines().is_some() {
@@ -256,8 +258,12 @@ impl Audit {
             let keys = settings.keys_of_virtual_time().into_iter();
             omissions.extend(keys.map(|key| unused(key, "it needs virtual time")));
         }
-        if clock.is_real() && self.options.corpus.is_some() {
-            omissions.push(unused("--corpus", "it needs virtual time"));
+        let flags = [
+            ("--corpus", self.options.corpus.is_some()),
+            ("--date", self.options.date.is_some()),
+        ];
+        for (flag, _) in flags.iter().filter(|it| it.1 && clock.is_real()) {
+            omissions.push(unused(flag, "it needs virtual time"));
         }
         omissions
     }

@@ -15,7 +15,7 @@ impl Options {
     /// Reads the subject, and sets its parameters. The files of a built-in server or a URL are written beside the run folders.
     pub(super) fn settings(&self) -> Result<Settings, Failure> {
         let (path, preset) = self.subject(&self.verdict.report.out.join("subjects"))?;
-        let mut settings = Settings::read(&path, &self.set)?;
+        let mut settings = Settings::read(&path, &self.set, &self.sources)?;
         if let Some(test) = self.test {
             settings.workloads = vec![test.workload];
         }
@@ -24,6 +24,14 @@ impl Options {
             settings.set(name, value).map_err(Failure::usage)?;
         }
         Ok(settings)
+    }
+
+    /// Reads a subject file and all that it refers to, which shows the parameters that are secrets. A mistake in it is
+    /// reported later.
+    pub fn learn_secrets(&self) {
+        if self.file.is_file() {
+            let _ = Settings::read(&self.file, &self.set, &self.sources);
+        }
     }
 
     /// Returns the commands of the subject's programs, as far as they are known before a run, and its images.
@@ -35,6 +43,9 @@ impl Options {
 
     /// Returns the subject file. For a built-in server, unpacks it, and also returns the parameter that its name sets.
     fn subject(&self, folder: &Path) -> Result<(PathBuf, Option<built_in::Parameter>), Failure> {
+        if self.sources.has(&self.file) {
+            return Ok((self.file.clone(), None));
+        }
         if let Some(path) = self.subject_of_url(folder)? {
             return Ok((path, None));
         }

@@ -1,4 +1,4 @@
-//! Checks that no other server has the addresses of a run in real time, before its nodes start.
+//! Checks that no other server has the addresses of a run without a sandbox, before its nodes start.
 //!
 //! For example, a client has `127.0.0.1:6379` instead of `{host}:{port}`, and the user's own Redis listens there. The
 //! audit would write to that, and judge it instead of the nodes.
@@ -8,7 +8,6 @@ use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
 
 use regex_lite::Regex;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_histories::NodeId;
 
 use super::context::RunContext;
@@ -19,7 +18,7 @@ use crate::{Time, neighbours};
 /// Fails if something answers where a node will listen, or where a client will connect.
 pub(super) fn check(run: &RunContext) -> Result<(), String> {
     let (settings, addresses) = (&run.plan.settings, &run.network.addresses);
-    if run.plan.time != Time::Real || settings.tables.is_attached() {
+    if run.plan.time != Time::Real || run.sandbox.is_some() || settings.tables.is_attached() {
         return Ok(());
     }
 
@@ -52,21 +51,6 @@ pub(super) fn check(run: &RunContext) -> Result<(), String> {
         );
     }
 
-    // Only the user can decide that a node may use a real server.
-    if run
-        .plan
-        .omissions
-        .iter()
-        .any(|it| matches!(it, Limit::RealTime { .. }))
-    {
-        let texts = NodeId::all(run.plan.nodes).flat_map(|it| run.vars(None).given_to_node(it));
-        places.extend(
-            texts
-                .flat_map(|it| in_text(&it))
-                .filter(|it| !it.starts_with('/')),
-        );
-    }
-
     // The audit's own proxies listen already.
     let proxies = addresses
         .proxy_ports
@@ -83,7 +67,7 @@ pub(super) fn check(run: &RunContext) -> Result<(), String> {
     match places.iter().find(|it| is_taken(it)) {
         Some(place) => Err(format!(
             "something already answers at {place}, so the programs would change a server that is not part of the audit; \
-             stop it, or take the address from {{host}} and {{port}}. A node may use such a server with `--real-time`."
+             stop it, or take the address from {{host}} and {{port}}"
         )),
         None => Ok(()),
     }

@@ -12,8 +12,6 @@ const DATA_BYTES_MAX: u64 = 512 << 20;
 /// Removes empty files, and the nodes' data unless it is evidence. If there is too much data, the largest folders are
 /// removed first.
 pub(crate) fn tidy(folder: &Path, is_evidence: bool) {
-    crate::node_files::hide_secrets(folder);
-
     let mut data: Vec<(u64, PathBuf)> = Vec::new();
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();

@@ -116,7 +116,7 @@ impl Programs<'_> {
         start.folder = ".".into();
         start
             .environment
-            .extend(tribunal_engine::util::secrets::variables());
+            .extend(self.plan.private.client_variables());
         start
             .environment
             .insert("PGHOSTADDR".to_owned(), String::new());
@@ -138,6 +138,7 @@ impl Programs<'_> {
             folder: self.folder.clone(),
             log: self.folder.join(format!("{log}.log")),
             host: None,
+            sandbox: None,
             remote: None,
             inside: Inside::default(),
         })

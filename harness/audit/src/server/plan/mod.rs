@@ -39,6 +39,8 @@ use crate::config::network_kind::NetworkKind;
 use crate::config::settings::Settings;
 use crate::config::sql_isolation::SqlIsolation;
 use crate::embedded::Host;
+use crate::platform::private::PrivateFolder;
+use crate::platform::sandbox::Confinement;
 use crate::relay::capabilities;
 use crate::{Availability, Time};
 
@@ -84,6 +86,9 @@ pub struct Plan {
     pub sql_isolation: Option<SqlIsolation>,
     /// The folder for the nodes' data and all logs, with a subfolder for each seed.
     pub directory: PathBuf,
+    pub(crate) private: PrivateFolder,
+    /// The mechanism that confines the programs in real time, unless the user has asked for the real machine.
+    pub confinement: Option<Confinement>,
     pub limits: Limits,
     pub search: SearchOptions,
     pub without_evidence: Option<EvidenceSource>,

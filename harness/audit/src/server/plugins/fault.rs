@@ -150,6 +150,7 @@ mod tests {
             log: folder.path().join("log"),
             host: None,
             remote: None,
+            sandbox: None,
             inside: Default::default(),
         };
         let mut faults = OwnFaults::default();

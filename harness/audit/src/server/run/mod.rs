@@ -1,43 +1,36 @@
 //! Runs the audit of a server: chooses its kind of time, and hands its subjects to the driver.
 
+mod first_world;
 mod self_test;
 
-use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use serde_json::Value as Json;
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::{Subject, erased};
-use tribunal_engine::util::secrets;
 use tribunal_report::Fact;
-use tribunal_report::directory::run_directory;
 use tribunal_report::exit::{Exit, Failure, interrupted};
-use tribunal_report::folder::RunFolder;
-use tribunal_report::progress::{Progress, note, now};
+use tribunal_report::progress::{note, now};
+use tribunal_session::Invocation;
+use tribunal_session::files::corpus;
 use tribunal_session::files::scratch::scratch_folder;
-use tribunal_session::files::{WORLD_FILE, corpus, read_json, subfolders};
 use tribunal_session::parallel::audit_jobs;
 use tribunal_session::sweep::{Regressions, Session};
-use tribunal_session::{Invocation, interrupt};
 
+use self::first_world::Worlds;
 use crate::clock::Clock;
+use crate::date::DEFAULT_DATE;
 use crate::load::Clients;
+use crate::platform::sandbox;
+use crate::programs::ProgramWatch;
 use crate::server::{
     Audit, IMPLICIT_PROPERTIES, InRealTime, Machine, Options, Plan, SUBJECT_EXTENSIONS, inside,
 };
-use crate::stored::Stored;
-use crate::world::{
-    FirstRun, InVirtualTime, InnerRun, NODES, PROGRAMS, Unfit, as_search, in_virtual_time,
-    limit_jobs,
-};
-
-/// The folder beside the runs with the logs of the last first run that failed in virtual time.
-const FAILED_WORLD: &str = "virtual-time-logs";
+use crate::world::{InnerRun, NODES, PROGRAMS, as_search, limit_jobs};
 
 const SEARCH_OFF: &str =
     "off, because --time-limit alone asks for one run; add --runs or --budget to search";
@@ -45,43 +38,28 @@ const SEARCH_OFF: &str =
 /// The length of a search if the user sets no limit.
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
 
-/// If the first run in virtual time takes this long, a note suggests real time.
-const SLOW_WORLD: Duration = Duration::from_secs(30);
-
-/// The first run in virtual time, which counts, and the run's directory that was created for it.
-struct FirstWorld {
-    directory: PathBuf,
-    run: FirstRun,
+/// An audit that is ready to choose its kind of time.
+struct Prepared<'a> {
+    audit: Audit,
+    invocation: &'a Invocation,
+    regressions: Regressions,
+    corpus: Corpus,
+    began: Instant,
 }
 
-/// Moves the logs of a first run out of its `directory`, because the audit starts again in real time. It goes on even if
-/// that fails.
-fn keep_logs(directory: &Path) {
-    let mut logs = directory.with_file_name(FAILED_WORLD);
-    let is_world = |folder: &PathBuf| read_json(&folder.join(WORLD_FILE))["program"].is_string();
-    if !logs.is_symlink() && subfolders(&logs).iter().any(is_world) {
-        let _ = std::fs::remove_dir_all(&logs);
+impl Prepared<'_> {
+    /// Returns the name of the run folder.
+    fn name(&self) -> String {
+        format!("file-{}", self.audit.settings.name)
     }
-
-    if logs.symlink_metadata().is_err() && std::fs::rename(directory.join(NODES), &logs).is_ok() {
-        let _ = std::fs::remove_dir_all(directory);
-    } else {
-        logs = directory.join(NODES);
-    }
-    note(&format!(
-        "note: switching to real time; the logs from virtual time are in {}",
-        logs.display()
-    ));
 }
 
-fn prepare_machine(audit: &Audit, clock: &Clock) -> Result<Machine, Failure> {
-    let machine = audit.prepare_machine(clock)?;
-    if let Some(why) = &machine.no_namespaces {
-        note(&format!(
-            "warning: network namespaces are unavailable ({why}); using loopback, where faults affect only TCP"
-        ));
+/// Returns the same plans, for runs that have their folders in this one.
+fn in_folder(mut plans: Vec<Plan>, folder: &Path) -> Vec<Plan> {
+    for plan in &mut plans {
+        folder.clone_into(&mut plan.directory);
     }
-    Ok(machine)
+    plans
 }
 
 impl Options {
@@ -96,6 +74,7 @@ impl Options {
 
     /// Makes one run inside its world, or judges it afterwards.
     pub fn run_inner(mut self, run: &InnerRun) -> anyhow::Result<()> {
+        self.sources = run.sources()?;
         self.set.extend_from_slice(&run.parameters);
         self.load.clients = run.clients.map(Clients::Total).or(self.load.clients);
 
@@ -118,112 +97,129 @@ impl Options {
     /// Runs the audit, and reports it.
     pub fn run(mut self, invocation: &Invocation) -> anyhow::Result<Exit> {
         self.note_accepted_failures();
-        let serialized = &self.to_json(&invocation.command)?;
-
         let audit = self.audit()?;
         audit.check_installed()?;
         if inside().is_none() {
             audit.warnings().iter().for_each(|it| note(it));
         }
 
-        let name = format!("file-{}", audit.settings.name);
-        let mut regressions = self.regressions()?;
+        let regressions = self.regressions()?;
         let mut clock = audit.clock()?;
         let corpus = self.corpus.as_deref().map(corpus::read).transpose()?;
-        let corpus = corpus.unwrap_or_default();
+        let prepared = Prepared {
+            audit,
+            invocation,
+            regressions,
+            corpus: corpus.unwrap_or_default(),
+            began: now(),
+        };
 
-        let began = now();
-        let mut first = None;
-        if clock == Clock::Virtual && !self.virtual_time {
-            match self.first_world(serialized, &audit, &corpus, &name, invocation)? {
-                Ok(run) => first = Some(run),
+        if clock == Clock::Virtual {
+            match self.start_worlds(&prepared)? {
+                Ok(worlds) => return self.run_in_worlds(prepared, worlds),
                 Err(why) => clock = Clock::Real(why),
             }
         }
-
-        self.check_jobs(&clock)?;
-
-        // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
-        let machine = prepare_machine(&audit, &clock)?;
-        let plans = audit.plans(&clock, &machine, Path::new(""))?;
-        regressions.kept.subject_file = Some(self.subject_file(&plans[0], &clock, invocation));
-        for plan in &plans {
-            plan.name_model_in(&mut regressions.kept.entries);
-        }
-
-        let directory = first.as_ref().map(|first| first.directory.clone());
-        if self.self_test {
-            // The first run has only chosen the kind of time.
-            if let Some(directory) = directory {
-                std::fs::remove_dir_all(directory)?;
-            }
-            return self.run_self_test(serialized, &audit, &clock, &machine, invocation);
-        }
-
-        let mut session =
-            Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
-        session.began = began;
-        session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
-        session.programs = Some(PROGRAMS);
-        session.subject_file = self.text_for_page();
-
-        let folder = session.directory().join(NODES);
-        let plans = audit.plans(&clock, &machine, &folder)?;
-        let what = audit.describe(&plans, &clock);
-        let mut options = self.sweep(&audit, &corpus, &clock)?;
-        if clock == Clock::Virtual {
-            let mut worlds = in_virtual_time(serialized, plans, &folder, audit.world_limit());
-            self.prepare_worlds(
-                &mut worlds,
-                first.map(|it| it.run),
-                corpus,
-                &mut session,
-                &mut options,
-            );
-            return session.run(&erased(&worlds), &what, &self.seeds, &options);
-        }
-
-        let mut plans = Vec::from_iter(plans.into_iter().map(InRealTime::new));
-        let started = plans[0].start_first(options.seeds.start, &interrupted);
-        started.map_err(Failure::unavailable)?;
-        session.run(&erased(&plans), &what, &self.seeds, &options)
+        self.run_in_real_time(prepared, &clock)
     }
 
-    /// Keeps the `first` run, if one was made already, and makes the worlds a search unless the user has named seeds.
-    fn prepare_worlds(
-        &self,
-        worlds: &mut [InVirtualTime<Plan>],
-        first: Option<FirstRun>,
-        corpus: Corpus,
-        session: &mut Session<'_>,
-        options: &mut sweep::Options,
-    ) {
-        let is_search = self.is_search(&Clock::Virtual);
-        limit_jobs(worlds, options.jobs);
+    fn run_in_worlds(&self, mut prepared: Prepared<'_>, started: Worlds) -> anyhow::Result<Exit> {
+        let Worlds {
+            directory,
+            input,
+            plans,
+            mut worlds,
+            first,
+        } = started;
+        let (audit, clock) = (&prepared.audit, &Clock::Virtual);
+        if self.self_test {
+            // The runs so far have only chosen the kind of time and the date.
+            std::fs::remove_dir_all(directory)?;
+            return self.run_self_test(audit, plans, Some(&input), clock, prepared.invocation);
+        }
 
+        let date = Some(input.date).filter(|it| *it != DEFAULT_DATE);
+        let from = date.map(|it| format!(" from {it}")).unwrap_or_default();
+        let what = audit.describe(&plans, clock) + &from;
+        let mut options = self.sweep(audit, &prepared.corpus, clock)?;
+        let (is_search, corpus) = (self.is_search(clock), std::mem::take(&mut prepared.corpus));
+        if is_search && !self.seeds.names_seeds() {
+            let spent = prepared.began.elapsed();
+            options.budget = options.budget.map(|it| it.saturating_sub(spent));
+        }
+
+        limit_jobs(&mut worlds, options.jobs);
         if let Some(run) = first {
-            if is_search && !self.seeds.names_seeds() {
-                options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
-            }
             if run.is_hopeless() && is_search {
                 options.until = Some(Answer::Unknown);
             }
             worlds[0].keep(run);
         }
 
+        let mut session = self.session(prepared, Some(directory), &plans, clock)?;
+        session.date = date;
         if is_search {
-            as_search(worlds, corpus);
+            as_search(&mut worlds, corpus);
             session.save_corpus(self.corpus.clone());
         } else if self.is_one_run() && self.schedule_from.is_none() {
             session.facts.push(Fact::new("search", SEARCH_OFF));
         }
+        session.run(&erased(&worlds), &what, &self.seeds, &options)
     }
 
-    /// Returns the subject file without its secrets. A Compose file is left out, because it is only a part of its subject.
-    fn text_for_page(&self) -> Option<String> {
-        self.file.extension().filter(|it| *it == "toml")?;
-        let text = std::fs::read_to_string(&self.file).ok()?;
-        Some(secrets::hide_in_source(&text))
+    fn run_in_real_time(&self, prepared: Prepared<'_>, clock: &Clock) -> anyhow::Result<Exit> {
+        let audit = &prepared.audit;
+        self.check_jobs(clock)?;
+
+        // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
+        let machine = audit.prepare_machine(clock)?;
+        if let Some(why) = &machine.no_namespaces {
+            note(&format!(
+                "warning: network namespaces are unavailable ({why}); using loopback, where faults affect only TCP"
+            ));
+        }
+        if machine.confinement.is_some() {
+            note(&format!("note: {}", sandbox::ADVICE));
+        }
+
+        let plans = audit.plans(clock, &machine, Path::new(""))?;
+        if self.self_test {
+            return self.run_self_test(audit, plans, None, clock, prepared.invocation);
+        }
+
+        let what = audit.describe(&plans, clock);
+        let options = self.sweep(audit, &prepared.corpus, clock)?;
+        let programs = ProgramWatch::of_processes(&audit.settings.commands());
+        let session = self.session(prepared, None, &plans, clock)?;
+
+        let plans = in_folder(plans, &session.directory().join(NODES)).into_iter();
+        let mut plans = Vec::from_iter(plans.map(|it| InRealTime::new(it, programs.clone())));
+        let started = plans[0].start_first(options.seeds.start, &interrupted);
+        started.map_err(Failure::unavailable)?;
+        session.run(&erased(&plans), &what, &self.seeds, &options)
+    }
+
+    /// Begins the session, in the given run folder or in a new one.
+    fn session<'a>(
+        &'a self,
+        prepared: Prepared<'a>,
+        directory: Option<PathBuf>,
+        plans: &[Plan],
+        clock: &Clock,
+    ) -> anyhow::Result<Session<'a>> {
+        let (name, invocation) = (prepared.name(), prepared.invocation);
+        let mut regressions = prepared.regressions;
+        regressions.kept.subject_file = Some(self.subject_file(&plans[0], clock, invocation));
+        for plan in plans {
+            plan.name_model_in(&mut regressions.kept.entries);
+        }
+
+        let mut session =
+            Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
+        session.began = prepared.began;
+        session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
+        session.programs = Some(PROGRAMS);
+        Ok(session)
     }
 
     /// Records whether any failure is accepted. The audit itself reports a file that cannot be read.
@@ -260,13 +256,13 @@ impl Options {
             layout.served.clear();
         }
 
-        let mut flags = vec!["isolation", "replica"];
+        let mut flags = vec!["date", "isolation", "replica"];
         if plan.settings.has_open_isolation(plan.workload.name) {
             flags.push("level");
         }
         let with_value = |flag| (flag, invocation.flags.get(flag).map(|it| it.value.clone()));
         SubjectFile {
-            database_flags: flags.into_iter().map(with_value).collect(),
+            required_flags: flags.into_iter().map(with_value).collect(),
             workloads: plan.settings.workload_names(),
             layout,
             fault_max_us: plan.settings.fault_max_us(),
@@ -302,76 +298,6 @@ impl Options {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Makes the first run in virtual time. The inner error says why real time must be used instead.
-    fn first_world(
-        &self,
-        serialized: &Json,
-        audit: &Audit,
-        corpus: &Corpus,
-        name: &str,
-        invocation: &Invocation,
-    ) -> anyhow::Result<Result<FirstWorld, String>> {
-        let clock = Clock::Virtual;
-        let seed = self.sweep(audit, corpus, &clock)?.seeds.start;
-        // Errors in the flags are reported before anything is written.
-        let machine = audit.prepare_machine(&clock)?;
-        audit.plans(&clock, &machine, Path::new(""))?;
-
-        interrupt::listen()?;
-        let directory = run_directory(&self.verdict.out, name)?;
-        let folder = directory.join(NODES);
-        let plans = audit.plans(&clock, &machine, &folder)?;
-        let has_mounts = audit.settings.has_mounts();
-        let has_clients = audit
-            .settings
-            .load_without_clients(plans[0].workload)
-            .is_none();
-        let worlds = in_virtual_time(serialized, plans, &folder, audit.world_limit());
-
-        let (began, has_warned) = (now(), Cell::new(has_mounts));
-        let progress = RefCell::new(Progress::without_end(self.verdict.quiet));
-        let stop = || {
-            let seconds = began.elapsed().as_secs();
-            progress
-                .borrow_mut()
-                .tick(&format!("first run: {seconds} s"));
-            if !has_warned.get() && began.elapsed() >= SLOW_WORLD {
-                has_warned.set(true);
-                note(&format!(
-                    "note: seed {seed} is still running in virtual time ({} s elapsed); `--real-time` may be faster",
-                    SLOW_WORLD.as_secs()
-                ));
-            }
-            interrupted()
-        };
-
-        // `tribunal serve` lists the audit from now on.
-        let listed = RunFolder::at(
-            &self.verdict.out,
-            directory.clone(),
-            &invocation.arguments,
-            Default::default(),
-        );
-        let needs_successes = has_clients && !has_mounts && !audit.settings.has_fixed_ports();
-        let tried = worlds[0].try_out(seed, needs_successes, &stop);
-        drop(listed);
-        progress.borrow().finish();
-
-        Ok(match tried {
-            Ok(run) => match run.startup_error() {
-                Some(why) => return Err(Failure::unavailable(why).into()),
-                None => Ok(FirstWorld { directory, run }),
-            },
-            Err(Unfit::Limit(why)) if !has_mounts => {
-                keep_logs(&directory);
-                Err(why.lines().next().unwrap_or_default().to_owned())
-            }
-            Err(Unfit::Limit(why) | Unfit::Mistake(why)) => {
-                return Err(Failure::unavailable(why).into());
-            }
-        })
     }
 
     fn sweep(

@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::Path;
 
 use serde::Serialize;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
@@ -25,8 +25,8 @@ use tribunal_session::publish::Publisher;
 
 use crate::clock::Clock;
 use crate::server::self_test::{Control, Outcome, Reason, Trial};
-use crate::server::{Audit, Machine, Options, Plan};
-use crate::world::in_virtual_time;
+use crate::server::{Audit, Options, Plan};
+use crate::world::{AuditInput, in_virtual_time};
 
 /// How many seeds each control gets by default.
 const SEEDS: u64 = 4;
@@ -137,10 +137,10 @@ impl Trials<'_> {
 impl Options {
     pub(super) fn run_self_test(
         &self,
-        serialized: &Json,
         audit: &Audit,
+        plans: Vec<Plan>,
+        input: Option<&AuditInput>,
         clock: &Clock,
-        machine: &Machine,
         invocation: &Invocation,
     ) -> anyhow::Result<Exit> {
         interrupt::listen()?;
@@ -162,18 +162,13 @@ impl Options {
         let why = "a self-test needs a run folder; choose a writable one with `--out-dir`";
         let folder = &publisher.path().ok_or(Failure::io(why))?.to_owned();
 
-        let plans = &audit.plans(clock, machine, &folder.join(SCRATCH))?;
-        let worlds = in_virtual_time(
-            serialized,
-            plans.clone(),
-            &folder.join(SCRATCH),
-            audit.run_limit(),
-        );
-        let subjects = if clock.is_real() {
-            erased(plans)
-        } else {
-            erased(&worlds)
-        };
+        let scratch = folder.join(SCRATCH);
+        let plans = &super::in_folder(plans, &scratch);
+        let worlds =
+            input.map(|it| in_virtual_time(it, plans.clone(), &scratch, audit.run_limit()));
+        let subjects = worlds
+            .as_ref()
+            .map_or_else(|| erased(plans), |it| erased(it));
         let mut trials = Trials {
             plans,
             subjects,

@@ -18,8 +18,8 @@
 //!   at 1.500000 final [0,"read","x",null]
 //! ```
 //!
-//! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, and version 5 `tcp-timers`. A file has
-//! the lowest version that its entries need.
+//! Version 3 adds `faults`, `damage`, `groups` and `sync`, version 4 `must-reach`, version 5 `tcp-timers`, and version 6
+//! `date`. A file has the lowest version that its entries need.
 
 use std::io;
 use std::ops::Range;
@@ -35,6 +35,7 @@ use super::{Injected, Needs, Regression};
 use crate::plan::nemesis::{DiskLoss, Fault, NodeNames};
 use crate::plan::script::{Layout, Script, ScriptedOperation, WarmUpEnd};
 use crate::stored::Version;
+use crate::util::date::Date;
 use crate::util::parse::seed;
 use crate::util::renamed;
 
@@ -44,7 +45,7 @@ const HEADER: &str = "# Failures that tests have found. They run first. Commit t
 
 /// The start of the line with the format version. It is a comment, so that the first release can read version 1.
 const VERSION_PREFIX: &str = "# format version ";
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 
 /// The lines that Git puts around the sides of a merge conflict.
 const CONFLICT_MARKERS: [&str; 4] = ["<<<<<<<", "|||||||", "=======", ">>>>>>>"];
@@ -143,9 +144,10 @@ fn parse_line(
         "accepted" => entry.accepted = Some(text),
         "command" => entry.command = text,
         "setup" => entry.setup = renamed::setup(rest),
+        "date" => entry.date = Some(rest.parse().map_err(anyhow::Error::msg)?),
         "at" => parse_event(rest, entry.script.get_or_insert_default())?,
         _ => bail!(
-            "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, must-reach, at"
+            "expected a seed, or one of: failure ID, violates, symptom, needs, faults, damage, accepted, command, setup, groups, date, must-reach, at"
         ),
     }
     Ok(())
@@ -221,7 +223,9 @@ fn needs_tcp_timers(script: &Script) -> bool {
 /// Returns the lowest format version that can hold an entry.
 fn version_of(entry: &Regression) -> u32 {
     let starts_synced = entry.script.as_ref().is_some_and(|it| it.starts_synced);
-    if entry
+    if entry.date.is_some() {
+        6
+    } else if entry
         .script
         .as_ref()
         .is_some_and(|it| needs_tcp_timers(it) || it.outlasts_its_steps())
@@ -262,6 +266,7 @@ pub fn render(entry: &Regression, history: &History, names: NodeNames) -> String
         ("command", &entry.command),
         ("setup", &entry.setup),
         ("groups", &entry.groups.join(" ")),
+        ("date", &entry.date.iter().map(Date::to_string).collect()),
     ];
     for (key, value) in fields.iter().filter(|it| !it.1.is_empty()) {
         text += &format!("  {key} {}\n", one_line(value));

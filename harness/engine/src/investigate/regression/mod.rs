@@ -25,6 +25,7 @@ pub use self::standing::{Standing, State};
 pub(crate) use self::symptom::as_stored;
 pub use self::symptom::{FailureKind, at_one_node, in_group};
 use crate::plan::script::Script;
+use crate::util::date::Date;
 
 /// An entry of a regression [file](mod@file).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -52,5 +53,7 @@ pub struct Regression {
     pub setup: String,
     /// The group of each node, if the subject has groups.
     pub groups: Vec<String>,
+    /// The date at which its run began, unless that is the default.
+    pub date: Option<Date>,
     pub script: Option<Script>,
 }

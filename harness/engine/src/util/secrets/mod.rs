@@ -9,8 +9,10 @@
 //! ```
 //!
 //! A later process gets the value from its own command, or from that variable. Reports also quote files and programs, so
-//! they pass through [`hide`], which replaces the secrets that this process has seen by `***`.
+//! they pass through [`hide`], which replaces the secrets of the command and of its subject by `***`.
 
+mod names;
+mod places;
 mod scan;
 #[cfg(test)]
 mod tests;
@@ -21,12 +23,21 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
-use self::scan::{Found, Syntax, is_secret_name, is_secret_value};
+use self::names::Secrecy;
+use self::scan::{Found, Syntax, is_secret_value};
 
 /// The beginning of the variables that hold concealed values.
 const PREFIX: &str = "TRIBUNAL_SECRET_";
 
 const HIDDEN: &str = "***";
+
+/// The variables with the passwords of the built-in clients.
+const CLIENT_VARIABLES: [&str; 4] = [
+    "AWS_SECRET_ACCESS_KEY",
+    "AWS_SESSION_TOKEN",
+    "MYSQL_PWD",
+    "PGPASSWORD",
+];
 
 /// The shortest values that [`hide`] looks for, and the same for those that are only letters. Replacing `test` or
 /// `postgres` everywhere would garble a report, and give the secret away.
@@ -49,10 +60,12 @@ struct Secrets {
     /// The concealed values, by their variables.
     concealed: BTreeMap<String, String>,
     environment: BTreeMap<String, String>,
-    /// The parameters with ordinary names that are known to be secrets.
-    names: BTreeSet<String>,
+    /// What the places of parameters and variables in the subject say about them.
+    places: BTreeMap<String, Secrecy>,
     /// The texts that [`hide`] replaces.
     seen: BTreeSet<String>,
+    /// The secrets in variables that the subject does not name. Its programs inherit them, and may print them.
+    inherited: BTreeSet<String>,
     /// All values, however short.
     values: BTreeSet<String>,
 }
@@ -112,24 +125,55 @@ fn variable_for(name: &str) -> String {
 
 impl Secrets {
     fn with_environment(environment: BTreeMap<String, String>) -> Self {
-        let mut secrets = Self::default();
+        let (mut secrets, mut others) = (Self::default(), Self::default());
         for (name, value) in &environment {
-            secrets.note_value(name, value);
+            if name.starts_with(PREFIX) {
+                secrets.note(value);
+            } else {
+                others.note_value(name, value);
+            }
         }
+
         Self {
             environment,
+            inherited: others.seen,
             ..secrets
         }
     }
 
     /// Finds the secrets in the value of a parameter or a variable.
     fn in_value<'a>(&self, name: &str, value: &'a str) -> Vec<Found<'a>> {
-        let has_secret_name = is_secret_name(name) || self.names.contains(name);
-        if has_secret_name && is_secret_value(value) && !is_concealed(value) {
+        let of_place = self.places.get(name).copied();
+        let secrecy = Secrecy::of(name).max(of_place.unwrap_or(Secrecy::Ordinary));
+        if is_secret_value(secrecy, value) && !is_concealed(value) {
             let place = 0..value.len();
             return vec![Found { name: None, place }];
         }
         scan::all(value, Syntax::Word)
+    }
+
+    fn note_place(&mut self, name: &str, secrecy: Secrecy) {
+        let known = self.places.entry(name.to_owned()).or_insert(secrecy);
+        *known = secrecy.max(*known);
+    }
+
+    /// Remembers the secret in a variable of this process, if it has one.
+    fn note_variable(&mut self, name: &str) {
+        if let Some(value) = self.environment.get(name).cloned() {
+            self.note_value(name, &value);
+        }
+    }
+
+    fn note_file(&mut self, text: &str) {
+        for (name, secrecy) in places::in_text(text) {
+            self.note_place(name, secrecy);
+        }
+        for found in scan::all(text, Syntax::Lines) {
+            self.note(&text[found.place]);
+        }
+        for word in text.split(|it: char| !it.is_ascii_alphanumeric() && it != '_') {
+            self.note_variable(word);
+        }
     }
 
     fn note_value(&mut self, name: &str, value: &str) {
@@ -205,7 +249,8 @@ impl Secrets {
             let (name, value) = self
                 .environment
                 .get_key_value(variable.strip_prefix(PREFIX)?)?;
-            Some(value[self.in_value(name, value).into_iter().next()?.place].to_owned())
+            let found = self.in_value(name, value).into_iter().next();
+            Some(found.map_or(&**value, |it| &value[it.place]).to_owned())
         };
         let value = self
             .concealed
@@ -231,16 +276,18 @@ impl Secrets {
 
     fn hide<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let urls = scan::in_urls(text, Syntax::Lines);
-        let mut text = replace(text, urls, |_, _| HIDDEN.to_owned());
-
-        // A secret may be the beginning of another.
-        for secret in self.seen.iter().rev() {
-            if text.contains(secret) {
-                text = text.replace(secret, HIDDEN).into();
-            }
-        }
-        text
+        without(replace(text, urls, |_, _| HIDDEN.to_owned()), &self.seen)
     }
+}
+
+fn without<'a>(mut text: Cow<'a, str>, secrets: &BTreeSet<String>) -> Cow<'a, str> {
+    // A secret may be the beginning of another.
+    for secret in secrets.iter().rev() {
+        if text.contains(secret) {
+            text = text.replace(secret, HIDDEN).into();
+        }
+    }
+    text
 }
 
 /// Replaces the secrets in the value of a parameter by references. An argument without a name has an empty one.
@@ -266,7 +313,9 @@ pub fn conceal_arguments(arguments: &[String]) -> Vec<String> {
 
     let concealed = arguments.iter().map(|word| {
         let concealed = match word.split_once('=') {
-            _ if is_secret_name(flag) && !word.starts_with('-') => conceal(flag, word),
+            _ if Secrecy::of(flag) > Secrecy::Ordinary && !word.starts_with('-') => {
+                conceal(flag, word)
+            }
             Some((name, _)) if is_name(name) => conceal_assignment(word),
             _ => conceal("", word),
         };
@@ -325,29 +374,52 @@ pub fn note_value(name: &str, value: &str) {
     secrets().note_value(name, value);
 }
 
-/// Treats a parameter as a secret from now on, if a stored command has concealed all of its value. Returns whether that
-/// is news.
-pub fn note_stored(name: &str, stored: &str) -> bool {
-    stored.contains(&format!("{name}=${}", variable_for(name)))
-        && secrets().names.insert(name.to_owned())
+/// Treats a parameter or a variable as a secret from now on, whatever its name.
+pub fn declare(name: &str) {
+    let mut secrets = secrets();
+    secrets.note_place(name, Secrecy::Certain);
+    secrets.note_variable(name);
 }
 
-/// Has the secrets in the text of a file [hidden](hide) from now on, and the parameters that stand for secrets there.
-pub fn note_file(text: &str) {
-    let mut secrets = secrets();
-    secrets.names.extend(
-        scan::secret_placeholders(text)
-            .into_iter()
-            .map(str::to_owned),
-    );
-    for found in scan::all(text, Syntax::Lines) {
-        secrets.note(&text[found.place]);
+/// Does the same if a stored command has concealed all of the parameter's value.
+pub fn note_stored(name: &str, stored: &str) {
+    if stored.contains(&format!("{name}=${}", variable_for(name))) {
+        declare(name);
     }
 }
 
-/// Hides the passwords of URLs, and the secrets that this process has seen. Everything in a report passes through here.
+/// Learns from a file of the subject: its own secrets, the variables that it names, and the parameters that stand for
+/// secrets in it.
+pub fn note_file(text: &str) {
+    secrets().note_file(text);
+}
+
+/// Does the same for the template of a file that a program finds at this path.
+pub fn note_template(path: &str, text: &str) {
+    let mut secrets = secrets();
+    for (name, secrecy) in places::in_file(path, text) {
+        secrets.note_place(name, secrecy);
+    }
+    secrets.note_file(text);
+}
+
+/// Has the passwords of the built-in clients hidden from now on.
+pub fn note_client_variables() {
+    let mut secrets = secrets();
+    for name in CLIENT_VARIABLES {
+        secrets.note_variable(name);
+    }
+}
+
+/// Hides the passwords of URLs, and the secrets of the command and its subject. Everything in a report passes through here.
 pub fn hide(text: &str) -> Cow<'_, str> {
     secrets().hide(text)
+}
+
+/// Like [`hide`], for the output of an audited program. It also hides the secrets that the program has inherited.
+pub fn hide_in_output(text: &str) -> Cow<'_, str> {
+    let secrets = secrets();
+    without(secrets.hide(text), &secrets.inherited)
 }
 
 /// Like [`hide`], for a text that quotes a file. It also hides the values that follow the names of secrets.
@@ -378,11 +450,7 @@ pub fn hide_arguments(text: &str, arguments: &[String]) -> String {
 /// Like [`hide_in_source`], for a text into which secrets were filled. It also hides those that are short.
 pub fn hide_in_filled(text: &str) -> String {
     let text = hide_in_source(text);
-    let values = secrets().values.clone();
-    values
-        .iter()
-        .rev()
-        .fold(text, |text, value| text.replace(value, HIDDEN))
+    without(text.into(), &secrets().values).into_owned()
 }
 
 /// Returns the value of a parameter for a report.

@@ -8,64 +8,16 @@
 use std::ops::Range;
 
 use super::is_reference;
-
-/// The ends of the words that make a name that of a secret, as in `PGPASSWORD`.
-const SECRET_ENDINGS: [&str; 18] = [
-    "accesskey",
-    "apikey",
-    "authkey",
-    "authorization",
-    "cookie",
-    "credential",
-    "credentials",
-    "licensekey",
-    "masterauth",
-    "masterkey",
-    "passphrase",
-    "passwd",
-    "password",
-    "privatekey",
-    "requirepass",
-    "secret",
-    "secretkey",
-    "token",
-];
-
-/// Short forms, as in `dbpass`, and the ordinary words that end like them.
-const SHORT_ENDINGS: [&str; 3] = ["pass", "pw", "pwd"];
-const ORDINARY_WORDS: [&str; 4] = ["bypass", "compass", "multipass", "oldpwd"];
-
-/// These count only as whole words, unlike in `monkey`.
-const SECRET_WORDS: [&str; 2] = ["auth", "key"];
-
-/// The words that make a following `key` one of a store, as in `sort_key`.
-const KINDS_OF_KEYS: [&str; 10] = [
-    "cache",
-    "foreign",
-    "hash",
-    "lock",
-    "partition",
-    "per",
-    "primary",
-    "routing",
-    "shard",
-    "sort",
-];
-
-/// The last words of names that only say something about a secret, as in `password_file` and `key_count`.
-const PUBLIC_ENDINGS: [&str; 18] = [
-    "bits", "bytes", "count", "dir", "file", "format", "length", "method", "mode", "ms", "name",
-    "path", "prefix", "size", "space", "timeout", "ttl", "type",
-];
-
-/// Values that are settings, whatever their name.
-const SWITCHES: [&str; 7] = ["false", "no", "none", "off", "on", "true", "yes"];
+use super::names::Secrecy;
 
 /// The words in front of the credentials in a header of HTTP.
 const SCHEMES: [&str; 3] = ["Basic ", "Bearer ", "Token "];
 
 /// The longest URL that is examined, so that a scan takes linear time.
 const URL_BYTES_MAX: usize = 4096;
+
+/// The longest words in front of `PRIVATE KEY`, as in `-----END ENCRYPTED PRIVATE KEY-----`.
+const PEM_LABEL_BYTES_MAX: usize = 16;
 
 /// The kind of text, which decides where a value ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,53 +35,6 @@ pub(super) struct Found<'a> {
     pub(super) place: Range<usize>,
 }
 
-/// Splits `dbPassword` and `DB_PASSWORD` into `db` and `password`.
-fn words(name: &str) -> Vec<String> {
-    let mut spaced = String::new();
-    let mut follows_lowercase = false;
-    for letter in name.chars() {
-        if follows_lowercase && letter.is_ascii_uppercase() {
-            spaced.push(' ');
-        }
-        spaced.push(letter.to_ascii_lowercase());
-        follows_lowercase = letter.is_ascii_lowercase();
-    }
-
-    let words = spaced.split(|it: char| !it.is_ascii_alphabetic());
-    Vec::from_iter(words.filter(|it| !it.is_empty()).map(str::to_owned))
-}
-
-pub(super) fn is_secret_name(name: &str) -> bool {
-    let words = words(name);
-    let previous = [""].into_iter().chain(words.iter().map(String::as_str));
-    let is_secret = |(previous, word): (&str, &String)| {
-        let mut endings = SECRET_ENDINGS.iter().chain(&SHORT_ENDINGS);
-        SECRET_WORDS.contains(&&**word) && !KINDS_OF_KEYS.contains(&previous)
-            || endings.any(|it| word.ends_with(it)) && !ORDINARY_WORDS.contains(&&**word)
-    };
-    previous.zip(&words).any(is_secret)
-        && words
-            .last()
-            .is_none_or(|it| !PUBLIC_ENDINGS.contains(&&**it))
-}
-
-/// Lists the parameters and variables that a file puts where a secret belongs: `login` in `PASSWORD = "{login}"`.
-pub(super) fn secret_placeholders(text: &str) -> Vec<&str> {
-    // With each placeholder in the form of a plain value, the usual rules find it.
-    let plain = text.replace("${", "((").replace('{', "(").replace('}', ")");
-    let places = all(&plain, Syntax::Lines)
-        .into_iter()
-        .map(|it| &text[it.place]);
-    let names = places.filter_map(|it| {
-        it.trim_start_matches('$')
-            .strip_prefix('{')?
-            .strip_suffix('}')
-    });
-    names
-        .filter_map(|it| it.split([':', '?', '-']).next())
-        .collect()
-}
-
 /// Returns whether a value stands for another one, or is hidden already.
 fn is_placeholder(value: &str) -> bool {
     let is_name = |text: &str| {
@@ -145,12 +50,29 @@ fn is_placeholder(value: &str) -> bool {
             .is_some_and(is_name)
 }
 
-/// Returns whether the value of a secret's name is worth hiding.
-pub(super) fn is_secret_value(value: &str) -> bool {
-    let is_small_number = value.len() <= 3 && value.bytes().all(|it| it.is_ascii_digit());
-    !is_placeholder(value)
-        && !is_small_number
-        && !SWITCHES.iter().any(|it| value.eq_ignore_ascii_case(it))
+/// Returns whether a value with a name or a place of this secrecy is worth hiding.
+pub(super) fn is_secret_value(secrecy: Secrecy, value: &str) -> bool {
+    !is_placeholder(value) && secrecy.covers(value)
+}
+
+/// Finds the private keys in PEM, between their first and last lines.
+fn in_pem(text: &str) -> impl Iterator<Item = Found<'_>> {
+    const END: &str = "-----END";
+    let mut done = 0;
+
+    text.match_indices("PRIVATE KEY-----")
+        .filter_map(move |(at, line)| {
+            let start = (at >= done).then_some(at + line.len())?;
+            let length = text[start..].find(END).unwrap_or(text.len() - start);
+            let key = text[start..start + length].trim();
+            let start = start + text[start..].find(key)?;
+            // The last line ends like the first.
+            done = start + key.len() + END.len() + PEM_LABEL_BYTES_MAX;
+            (!is_placeholder(key)).then(|| Found {
+                name: None,
+                place: start..start + key.len(),
+            })
+        })
 }
 
 /// Finds the passwords of URLs. People often forget to escape `@`, `/` or `?` in them.
@@ -198,9 +120,19 @@ fn is_in_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || "_-".contains(letter)
 }
 
+/// Skips the header of a block scalar of YAML, such as `|-`, if a value begins with one.
+fn in_block(value: &str) -> &str {
+    let header = value.strip_prefix(['|', '>']);
+    let block = header.map(|it| it.trim_start_matches(['+', '-', ' ', '\r']));
+    block
+        .filter(|it| it.starts_with('\n'))
+        .map_or(value, str::trim_start)
+}
+
 /// Returns the value that follows a secret's name, as a range in `after`. `before` is the text in front of the name.
 fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<Range<usize>> {
     let blanks = [' ', '\t'];
+    let is_secret = |value| is_secret_value(Secrecy::of(name), value);
     let unquoted = after.strip_prefix(['"', '\'']).unwrap_or(after);
     let spaced = unquoted.trim_start_matches(blanks);
     let is_first = before
@@ -216,9 +148,9 @@ fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<
         return None;
     } else if let Some(rest) = after.strip_prefix('>').filter(|_| before.ends_with('<')) {
         let value = rest.split('<').next()?;
-        return is_secret_value(value.trim()).then_some(1..1 + value.len());
+        return is_secret(value.trim()).then_some(1..1 + value.len());
     } else if let Some(rest) = spaced.strip_prefix(['=', ':']) {
-        (rest.trim_start_matches(blanks), is_first)
+        (in_block(rest.trim_start_matches(blanks)), is_first)
     } else if name.starts_with('-') {
         // `--password abcd`, or `"--password", "abcd"` in a list.
         let rest = spaced.trim_start_matches([',', ' ', '\n']);
@@ -264,7 +196,7 @@ fn value_after(before: &str, name: &str, after: &str, syntax: Syntax) -> Option<
     let is_code = syntax == Syntax::Word && quote.is_none() && after.starts_with(" =");
     let is_variable = quote.is_none() && rest.starts_with('$');
     let start = after.len() - rest.len();
-    (!is_code && !is_variable && is_secret_value(&rest[..length])).then_some(start..start + length)
+    (!is_code && !is_variable && is_secret(&rest[..length])).then_some(start..start + length)
 }
 
 /// Finds the values that follow the names of secrets.
@@ -275,7 +207,7 @@ fn after_names(text: &str, syntax: Syntax) -> Vec<Found<'_>> {
         next = length.map_or(text.len(), |it| start + it);
 
         let name = &text[start..next];
-        if is_secret_name(name)
+        if Secrecy::of(name) > Secrecy::Ordinary
             && !text[..start].ends_with(['$', '{'])
             && let Some(value) = value_after(&text[..start], name, &text[next..], syntax)
         {
@@ -292,7 +224,7 @@ fn after_names(text: &str, syntax: Syntax) -> Vec<Found<'_>> {
 /// Finds all secrets, in the order of the text. They do not overlap.
 pub(super) fn all(text: &str, syntax: Syntax) -> Vec<Found<'_>> {
     let mut found = Vec::from_iter(in_urls(text, syntax).chain(in_go_logins(text)));
-    found.extend(after_names(text, syntax));
+    found.extend(in_pem(text).chain(after_names(text, syntax)));
     found.sort_by_key(|it| it.place.start);
 
     let mut end = 0;

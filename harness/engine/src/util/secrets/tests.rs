@@ -10,16 +10,25 @@ fn with_variables(variables: &[(&str, &str)]) -> Secrets {
 }
 
 #[test]
-fn names_are_judged_by_their_words() {
-    let secret = "password PGPASSWORD db_pass MYSQL_PWD apiKey API_KEY --api-key apikey key AWS_SECRET_ACCESS_KEY \
-                  secret_key_base authToken client-secret Authorization requirepass Password2 dbpass DBPW";
-    let ordinary = "keys key_count max_tokens token_ttl password_file monkey bypass author keyspace upstream sort_key OLDPWD";
+fn names_are_judged_by_their_words_and_values() {
+    let secret = "password=1234 PGPASSWORD=abcd db_pass=abcd MYSQL_PWD=abcd apiKey=abcd API_KEY=1234 --api-key=abcd \
+                  apikey=abcd AWS_SECRET_ACCESS_KEY=abcd secret_key_base=abcd authToken=1234 client-secret=abcd \
+                  Authorization=abcd requirepass=abcd Password2=abcd dbpass=abcd DBPW=abcd token=abcd \
+                  API_TOKEN_PROD=abcd key=9f2c41d07be3 token_value=9f2c41d07be3 token=123456789012 REDIS_AUTH=abcd";
+    let ordinary = "keys=4000 key_count=4000 max_tokens=4000 token_ttl=30s password_file=abcd monkey=abcd bypass=abcd \
+                    author=abcd keyspace=abcd upstream=abcd sort_key=9f2c41d07be3 OLDPWD=abcd key_range=2000 \
+                    token_lifetime=30s max_key=100000 hot_key=user42 PROJECT_KEY=order-service max_token=5000 \
+                    password_min=1000 secret_rotation=500ms key_skew=zipfian auth=trust password_encryption=md4";
 
-    for name in secret.split_whitespace() {
-        assert!(is_secret_name(name), "{name}");
+    let is_secret = |text: &str| {
+        let (name, value) = text.split_once('=').unwrap();
+        Secrecy::of(name).covers(value)
+    };
+    for text in secret.split_whitespace() {
+        assert!(is_secret(text), "{text}");
     }
-    for name in ordinary.split_whitespace() {
-        assert!(!is_secret_name(name), "{name}");
+    for text in ordinary.split_whitespace() {
+        assert!(!is_secret(text), "{text}");
     }
 }
 
@@ -56,6 +65,11 @@ fn a_concealed_value_is_revealed_unchanged() {
             "<a><password>$UP</password></a>",
         ),
         ("up", "WITH PASSWORD 'ab cd'", "WITH PASSWORD '$UP'"),
+        (
+            "up",
+            "-----BEGIN EC PRIVATE KEY-----\nab\ncd\n-----END EC PRIVATE KEY-----\n",
+            "-----BEGIN EC PRIVATE KEY-----\n$UP\n-----END EC PRIVATE KEY-----\n",
+        ),
         ("up", "-v --token abcd -q", "-v --token $UP -q"),
         (
             "up",
@@ -102,6 +116,7 @@ fn a_later_process_takes_the_value_from_its_environment() {
     for variable in [
         ("TRIBUNAL_SECRET_DB_URL", "abcd"),
         ("DB_URL", "a://u:abcd@other"),
+        ("DB_URL", "abcd"),
     ] {
         let revealed = with_variables(&[variable]).reveal(stored);
         assert_eq!(revealed.unwrap(), "a://u:abcd@h");
@@ -120,11 +135,12 @@ fn a_later_process_takes_the_value_from_its_environment() {
 
 #[test]
 fn reports_lose_the_secrets_that_were_seen() {
-    let secrets = with_variables(&[
+    let mut secrets = with_variables(&[
         ("API_TOKEN", "s3<r\"et"),
         ("POSTGRES_PASSWORD", "postgres"),
         ("PIN_SECRET", "1234567"),
     ]);
+    secrets.note_file("$API_TOKEN ${POSTGRES_PASSWORD} - PIN_SECRET");
     let text =
         r#"s3<r"et, "s3<r\"et", s3&lt;r&quot;et, postgres://u:p@h, 1234567, ["http://h:1","a@b"]"#;
     assert_eq!(
@@ -168,14 +184,59 @@ abcd
 }
 
 #[test]
+fn a_variable_that_the_subject_does_not_name_changes_no_report() {
+    let secrets = with_variables(&[("DEPLOY_TOKEN", "order-service")]);
+    assert_eq!(secrets.hide("order-service/a"), "order-service/a");
+    assert!(secrets.inherited.contains("order-service"));
+}
+
+#[test]
 fn a_parameter_in_the_place_of_a_secret_is_one() {
-    let file = r#"
-environment.PASSWORD = "{login}"
-url = "mysql://{user}:{word}@{host}:{port}/shop"
-request = ["GET {key}"]
-  MYSQL_ROOT_PASSWORD: ${ROOT:-example}
-"#;
-    assert_eq!(scan::secret_placeholders(file), ["login", "word", "ROOT"]);
+    let is_secret = |path, text, value| {
+        let mut found = places::in_text(text);
+        found.extend(places::in_file(path, text));
+        found.iter().any(|it| it.0 == "x" && it.1.covers(value))
+    };
+
+    for (path, text) in [
+        ("a", r#"environment.PASSWORD = "{x}""#),
+        ("a", r#"environment = { PASSWORD = "pre-{x}" }"#),
+        ("a", r#"{"password":"{x}"}"#),
+        ("a", "url = mysql://{user}:{x}@{host}:{port}/shop"),
+        ("a", "  MYSQL_ROOT_PASSWORD: ${x:-example}"),
+        ("a", "- DB_PASSWORD=$x"),
+        ("a", "port 1\nrequirepass {x}\n"),
+        ("a", "[encryption]\nkey = {x}"),
+        ("a", "password: |-\n  {x}\n"),
+        ("a", "CREATE USER app IDENTIFIED BY '{x}';"),
+        (
+            "a",
+            "-----BEGIN PRIVATE KEY-----\n{x}\n-----END PRIVATE KEY-----",
+        ),
+        (".netrc", "machine db login {user} password {x}"),
+        (".pgpass", "{host}:{port}:shop:{user}:{x}"),
+        ("conf/password.txt", "{x}\n"),
+        ("tls.key", "{x}"),
+        ("a", r#"{"auth": {"password": "{x}"}}"#),
+        ("a", r#"auth = {password = "{x}" }"#),
+        ("a", r#"environment: {DB_PASS: "${x}"}"#),
+        ("a", r#"<property name="password" value="{x}"/>"#),
+        ("a", r#"passwords = ["{x}"]"#),
+        ("a", "password:\n  {x}"),
+        ("a", "user default on >{x}"),
+    ] {
+        assert!(is_secret(path, text, "open42sesame"), "{text}");
+    }
+    for (path, text, value) in [
+        ("a", r#"request = ["GET {key} {x}"]"#, "open42sesame"),
+        ("a", "PASSWORD={y} MODE={x} server", "open42sesame"),
+        (".pgpass", "{host}:{port}:shop:{x}:{y}", "open42sesame"),
+        ("auth.conf", "mode = {x}", "open42sesame"),
+        ("a", "token_lifetime = {x}", "30s"),
+        ("a", "key = {x}", "user42"),
+    ] {
+        assert!(!is_secret(path, text, value), "{text}");
+    }
 }
 
 #[test]

@@ -8,6 +8,7 @@ use tribunal_campaign::part::Part;
 use tribunal_campaign::plan::{Dimension, SeedlessCommand, ShardPlan, take_flag};
 use tribunal_campaign::shard::{PartResult, Shard};
 use tribunal_campaign::test::Test;
+use tribunal_engine::util::date::Date;
 use tribunal_engine::util::secrets;
 use tribunal_report::exit::{Failure, interrupted};
 use tribunal_session::interrupt;
@@ -92,12 +93,16 @@ pub(super) fn run_shard(
 
     let mut results = Vec::new();
     for part in shard.parts(&tests, peers)? {
-        results.push(run_part(&part, resolved)?);
+        results.push(run_part(&part, plan.date, resolved)?);
     }
     Ok(shard.finish(results)?)
 }
 
-fn run_part(part: &Part<'_>, resolved: &Resolved) -> anyhow::Result<PartResult> {
+fn run_part(
+    part: &Part<'_>,
+    date: Option<Date>,
+    resolved: &Resolved,
+) -> anyhow::Result<PartResult> {
     let mut process = Command::new(std::env::current_exe()?);
     process.envs(secrets::variables());
     let mut defaults = part.cell.defaults.clone();
@@ -108,6 +113,7 @@ fn run_part(part: &Part<'_>, resolved: &Resolved) -> anyhow::Result<PartResult> 
 
     let mut job = Job::of_command(part.arguments.clone(), defaults)?;
     part.select_seeds(&mut job.seeds);
+    job.date = date;
     (job.workload, job.corpus) = (part.workload, part.corpus.clone());
 
     let versions = part.versions();

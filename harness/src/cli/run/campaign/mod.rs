@@ -154,6 +154,19 @@ struct ShardArgs {
     command: Vec<String>,
 }
 
+impl Args {
+    /// Reads the subjects of a new plan, which shows the parameters that are secrets. Returns `None` for other commands.
+    pub(in crate::cli) fn learn_secrets(&self, resolved: &Resolved) -> Option<()> {
+        let CampaignCommand::Plan(args) = &self.command else {
+            return None;
+        };
+
+        // Planning parses each command. Its errors are reported when that is done again.
+        let _ = commands::plan(&args.command, &args.grid, 1, resolved);
+        Some(())
+    }
+}
+
 fn read(directory: &Path) -> Result<(ShardPlan, Merged), Failure> {
     let plan = ShardPlan::read(directory)?;
     let merged = commands::merge(&plan, directory, Purpose::Report)?;

@@ -349,7 +349,7 @@ impl Supervisor {
     fn restore(&mut self, world: &World, image: &Image) -> io::Result<File> {
         log!(self, Debug, "restore a snapshot");
         let layers = mounts::mount_all(world)?;
-        self.clock = ClockPage::new()?;
+        self.clock = ClockPage::new(self.kernel.clocks.beginning)?;
         for (tree, root) in image.trees.iter().zip(roots(&layers)) {
             tree.restore(&root)?;
         }

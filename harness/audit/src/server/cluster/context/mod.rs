@@ -25,6 +25,7 @@ use crate::config::network_kind::NetworkKind;
 use crate::ending::{SCRIPTS, STARTUP_SCRIPTS, attributed_to, invalid};
 use crate::platform::network::{Network, NetworkSetup};
 use crate::platform::process::owner::Processes;
+use crate::platform::sandbox::{Confinement, Sandbox};
 use crate::server::client::error::Details;
 use crate::server::controls::{Control, Trial};
 use crate::server::crash::Crash;
@@ -42,6 +43,7 @@ pub(crate) struct RunContext {
     pub(super) folder: PathBuf,
     pub(super) processes: Processes,
     pub(super) network: Network,
+    pub(super) sandbox: Option<Arc<Sandbox>>,
     pub(super) membership: Membership,
     /// The name of the built-in client's table, or the prefix of its objects.
     pub(super) table_name: String,
@@ -129,6 +131,36 @@ fn start_network(
     }
 }
 
+/// The error for a node with a port of its own choice, which might be that of a server on another machine.
+pub(super) const NEEDS_CHOSEN_PORTS: &str = "without namespaces, the sandbox allows only the ports that Tribunal \
+    chooses; pass {listen} to the nodes, or add `--real-time` to run them without a sandbox";
+
+/// Starts the sandbox that a plan asks for, if any. The `network` has only the ports that the audit has chosen.
+fn start_sandbox(
+    plan: &Plan,
+    folder: &Path,
+    network: &Network,
+) -> Result<Option<Arc<Sandbox>>, String> {
+    let Some(confinement) = plan.confinement else {
+        return Ok(None);
+    };
+    let has_stated_ports = plan
+        .settings
+        .groups
+        .iter()
+        .any(|it| !it.stated_ports.is_empty());
+    if confinement == Confinement::Landlock && has_stated_ports {
+        return Err(NEEDS_CHOSEN_PORTS.to_owned());
+    }
+
+    let addresses = &network.addresses;
+    let ports = [addresses.listen.concat(), addresses.proxy_ports.concat()].concat();
+    match confinement.start(&[folder, plan.private.path()], &ports) {
+        Ok(sandbox) => Ok(Some(Arc::new(sandbox))),
+        Err(error) => Err(format!("cannot create the sandbox: {error}")),
+    }
+}
+
 /// Creates the folder of a run, without the files of an earlier run of the same seed. Returns its canonical path.
 fn create_empty(folder: &Path) -> io::Result<PathBuf> {
     if folder.exists() {
@@ -173,9 +205,13 @@ impl RunContext {
         };
         let mut network = start_network(plan, seed, &folder, &processes)
             .map_err(|error| format!("cannot set up the network: {error}"))?;
+        create_empty(&plan.private.files())
+            .map_err(|error| format!("cannot create the nodes' files: {error}"))?;
+        let sandbox = start_sandbox(plan, &folder, &network)?;
         plan.settings.apply_stated_ports(&mut network.addresses);
 
         Ok(Self {
+            sandbox,
             plan: plan.clone(),
             seed,
             profile: plan.initial_profile(seed, &input),

@@ -66,6 +66,7 @@ impl RunContext {
                 _ => None,
             },
             inside: Inside::default(),
+            sandbox: self.sandbox.clone(),
         })
     }
 
@@ -83,7 +84,9 @@ impl RunContext {
         ]
         .concat();
         start.environment.clone_from(&self.plan.settings.variables);
-        start.environment.extend(secrets::variables());
+        start
+            .environment
+            .extend(self.plan.private.client_variables());
 
         let settings = &self.plan.settings;
         if settings.tables.client.get_ref().url.is_some() {

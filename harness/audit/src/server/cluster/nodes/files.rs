@@ -1,7 +1,8 @@
 //! Puts configuration files and links to the project into the folders of nodes.
 //!
-//! For example, `n1/raft.json` is a link to `n1.files/raft.json`. So the text is not on the node's disk: no fault corrupts
-//! it, and it can change without a sync that would save the node's data too.
+//! For example, `n1/raft.json` is a link into the audit's private folder. So the text and its secrets are not kept with
+//! the run. Nor is it on the node's disk: no fault corrupts it, and it can change without a sync that would save the
+//! node's data too.
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,6 @@ use std::{fs, io};
 use tribunal_histories::NodeId;
 
 use super::Nodes;
-use crate::node_files::folder_name;
 use crate::platform::disk::DiskOrder;
 use crate::server::cluster::context::RunContext;
 
@@ -29,8 +29,7 @@ impl Nodes {
 
         for (path, text) in &self.files[&node] {
             let folder = match text {
-                // The folder of a run is moved later.
-                Some(_) => PathBuf::from_iter(path.iter().map(|_| "..")).join(folder_name(node)),
+                Some(_) => files_of(run, node),
                 None => run.plan.settings.here.clone(),
             };
             create(&run.data_dir(node).join(path), |link| {
@@ -45,7 +44,7 @@ impl Nodes {
     pub(super) fn refresh_files(&mut self, run: &RunContext, node: NodeId) -> Result<(), String> {
         let files = run.vars(None).files_of(node).map_err(|(_, why)| why)?;
         let written = self.files.entry(node).or_default();
-        let folder = run.folder.join(folder_name(node));
+        let folder = files_of(run, node);
 
         for (path, text) in files.iter().filter(|it| !written.contains(it)) {
             if let Some(text) = text {
@@ -55,6 +54,10 @@ impl Nodes {
         *written = files;
         Ok(())
     }
+}
+
+fn files_of(run: &RunContext, node: NodeId) -> PathBuf {
+    run.plan.private.files().join(node.to_string())
 }
 
 /// Creates the folders above a path, and then calls `make` with it.

@@ -14,7 +14,8 @@ use tribunal_virtual_time::nodes::OpenPort;
 use super::Nodes;
 use super::hints::{ambiguous_ports, list_ports};
 use crate::config::group::Probe;
-use crate::server::cluster::context::RunContext;
+use crate::platform::sandbox::Confinement;
+use crate::server::cluster::context::{NEEDS_CHOSEN_PORTS, RunContext};
 use crate::server::failure::failed;
 
 /// The time without a change after which a node is taken to have opened all its ports.
@@ -148,6 +149,10 @@ impl Nodes {
         if open.is_empty() || unknown.needed.is_empty() {
             return;
         }
+        if run.plan.confinement == Some(Confinement::Landlock) {
+            return run.abort(failed(NEEDS_CHOSEN_PORTS.to_owned()));
+        }
+
         // The port of a spare is needed before it starts.
         let has_spares = !run.plan.settings.first_spares().is_empty();
         if has_spares || !matches!((unknown.used.len(), open.len()), (0, _) | (1, 1)) {

@@ -72,6 +72,8 @@ mod stored_worlds {
             ("6", "store", ["bug", "forgets"], 2, 15.0),
             ("7", "store", ["keep", "no"], 2, 15.0),
             ("8", "store", ["keep", "no"], 2, 15.0),
+            ("9", "store", ["keep", "no"], 2, 15.0),
+            ("10", "store", ["keep", "no"], 2, 15.0),
         ] {
             let plan = &plans(version).1["file"];
             assert_eq!(
@@ -94,7 +96,8 @@ mod stored_worlds {
 
     #[test]
     fn the_current_version_is_written_as_it_was_read() {
-        let (stored, written) = plans("8");
+        // This pins the names of all fields.
+        let (stored, written) = plans("10");
         assert_eq!(written, stored);
     }
 }
