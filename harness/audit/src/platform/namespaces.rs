@@ -124,10 +124,6 @@ impl Namespaces {
 
     /// Runs the program again in these namespaces, with the same arguments, and exits as it does. It runs in real time, for
     /// this reason. Returns only if that is impossible, and says why.
-    #[expect(
-        clippy::exit,
-        reason = "the child has done the work, and written all outputs"
-    )]
     pub(crate) fn enter(self, because: &str) -> String {
         let mut command = match self.users().and_then(|users| self.command(users)) {
             Ok(command) => command,

@@ -12,6 +12,7 @@ use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::search::guide::Corpus;
 use tribunal_engine::search::sweep;
 use tribunal_engine::subject::{Subject, erased};
+use tribunal_engine::util::date::Date;
 use tribunal_report::Fact;
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::{note, now};
@@ -156,8 +157,7 @@ impl Options {
             worlds[0].keep(run);
         }
 
-        let mut session = self.session(prepared, Some(directory), &plans, clock)?;
-        session.date = date;
+        let mut session = self.session(prepared, Some(directory), &plans, clock, date)?;
         if is_search {
             as_search(&mut worlds, corpus);
             session.save_corpus(self.corpus.clone());
@@ -190,7 +190,7 @@ impl Options {
         let what = audit.describe(&plans, clock);
         let options = self.sweep(audit, &prepared.corpus, clock)?;
         let programs = ProgramWatch::of_processes(&audit.settings.commands());
-        let session = self.session(prepared, None, &plans, clock)?;
+        let session = self.session(prepared, None, &plans, clock, None)?;
 
         let plans = in_folder(plans, &session.directory().join(NODES)).into_iter();
         let mut plans = Vec::from_iter(plans.map(|it| InRealTime::new(it, programs.clone())));
@@ -206,10 +206,16 @@ impl Options {
         directory: Option<PathBuf>,
         plans: &[Plan],
         clock: &Clock,
+        date: Option<Date>,
     ) -> anyhow::Result<Session<'a>> {
         let (name, invocation) = (prepared.name(), prepared.invocation);
         let mut regressions = prepared.regressions;
-        regressions.kept.subject_file = Some(self.subject_file(&plans[0], clock, invocation));
+        let mut file = self.subject_file(&plans[0], clock, invocation);
+        // A failure that was found with `--date` needs that date, whether or not this audit has the flag.
+        let given = invocation.command.value("date").map(str::to_owned);
+        let used = given.or(date.map(String::from));
+        file.required_flags.push(("date", used));
+        regressions.kept.subject_file = Some(file);
         for plan in plans {
             plan.name_model_in(&mut regressions.kept.entries);
         }
@@ -217,6 +223,7 @@ impl Options {
         let mut session =
             Session::begin_in(directory, &self.verdict, name, regressions, invocation)?;
         session.began = prepared.began;
+        session.date = date;
         session.operations = self.load.ops.filter(|_| self.time_limit.is_none());
         session.programs = Some(PROGRAMS);
         Ok(session)
@@ -256,7 +263,7 @@ impl Options {
             layout.served.clear();
         }
 
-        let mut flags = vec!["date", "isolation", "replica"];
+        let mut flags = vec!["isolation", "replica"];
         if plan.settings.has_open_isolation(plan.workload.name) {
             flags.push("level");
         }
