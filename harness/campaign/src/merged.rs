@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use tribunal_audit::server::server_faults;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Caveat, Decision, Doubt, Findings};
 use tribunal_engine::driver::Subtotal;
@@ -175,7 +176,7 @@ impl Merged {
                 parts.iter_mut().for_each(Subtotal::forget_search);
             }
 
-            let mut conclusion = Subtotal::conclude(parts);
+            let mut conclusion = Subtotal::conclude(parts, server_faults());
             conclusion.decision.retain_doubts(|doubt| match doubt {
                 // A missing shard may still meet it.
                 Doubt::Unmet(_) => self.missing.is_empty(),
@@ -432,6 +433,7 @@ impl Merged {
     pub fn report<'a>(&self, directory: &Path) -> Report<'a> {
         let (place, program) = (shell_word(directory), program());
         let mut report = Report::of_decision("campaign", &self.decision(), self.headline());
+        report.server_faults = server_faults();
         report.add_standings(&self.regressions);
         self.list_failures(directory, &mut report);
 

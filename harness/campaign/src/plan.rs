@@ -6,7 +6,6 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tribunal_audit::server::Settings;
 use tribunal_engine::util::date::Date;
 use tribunal_engine::util::parse::seeds;
 use tribunal_engine::util::{renamed, secrets};
@@ -172,11 +171,7 @@ impl ShardPlan {
         for (cell, test) in cells.iter_mut().zip(tests) {
             match test {
                 // The subject file may exist only where the shards run.
-                Test::Server(options) if options.file.is_file() => drop(Settings::read(
-                    &options.file,
-                    &options.set,
-                    &options.sources,
-                )?),
+                Test::Server(options) if options.file.is_file() => options.check_subject_file()?,
                 Test::Search(options) => cell.is_divided = divides && options.can_be_divided(),
                 _ => {}
             }

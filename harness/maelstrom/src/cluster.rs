@@ -25,6 +25,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::{Effect, Evidence};
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Invocation;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::nemesis::{
     Fault, Grudge, Nemesis, NemesisContext, PacketRates, Progress,
 };
@@ -90,7 +91,7 @@ impl Cluster {
         let is_stepped = setup.is_stepped();
         if setup.time == Time::Virtual {
             // This fails only outside a world, where a program is merely started.
-            let _ = input.begin_test();
+            let _ = input.begin_test(ServerFaults::default());
         }
 
         // The steps are always kept, because a program that is not deterministic may fail only once.

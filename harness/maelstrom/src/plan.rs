@@ -15,8 +15,8 @@ use tribunal_engine::judge::obligation::{Need, Obligation};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::nemesis::{
-    AllowedFaults, FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection,
-    WITHOUT_COPIES,
+    AllowedFaults, Catalog, FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime,
+    Selection, WITHOUT_COPIES,
 };
 use tribunal_engine::plan::workload;
 use tribunal_engine::run::coverage::Demands;
@@ -140,7 +140,10 @@ impl Plan {
     /// Returns the options of a warm run.
     pub(super) fn warm_options(&self, seed: u64, start_us: u64) -> Option<WarmOptions> {
         let nodes = self.world.config.nodes;
-        let families = self.selection().chosen(&capabilities(), seed).ok()?;
+        let families = self
+            .selection()
+            .chosen(Catalog::COMMON, &capabilities(), seed)
+            .ok()?;
         // These programs seldom take snapshots, and many send all their data again and again.
         let mut depth = SeedChoices::of(seed).warm_up_depth;
         depth.updates /= 10;
@@ -179,7 +182,9 @@ impl Plan {
             None if self.world.is_stepped() => {
                 selection.nemesis(&powers, Pace::even(STEPPED_FAULT_US), seed)
             }
-            None => selection.nemesis_in_real_time(&powers, self.fault_time(), seed),
+            None => {
+                selection.nemesis_in_real_time(Catalog::COMMON, &powers, self.fault_time(), seed)
+            }
         }
     }
 

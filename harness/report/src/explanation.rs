@@ -8,6 +8,7 @@ use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::judge::anomaly::{Anomaly, decisive};
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::level::STALE_READ;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::run::events::{Story, Timeline};
 use tribunal_engine::subject::PlantedBug;
 use tribunal_engine::util::command;
@@ -60,6 +61,8 @@ pub struct Explanation<'a> {
     pub is_history_drawn: bool,
     /// True if the failure is known to happen without faults.
     pub needs_no_fault: bool,
+    /// The faults of servers that the history may name.
+    pub server_faults: ServerFaults,
     /// The verdict on it.
     pub verdict: &'a Verdict,
     /// The steps, if they are known.
@@ -132,6 +135,7 @@ impl<'a> Explanation<'a> {
             fresh_copies: Vec::new(),
             is_history_drawn: true,
             needs_no_fault: false,
+            server_faults: ServerFaults::default(),
             history,
             verdict,
             story,
@@ -153,6 +157,7 @@ impl<'a> Explanation<'a> {
             Some(&finding.anomaly),
         );
         explanation.id = finding.fingerprint();
+        explanation.server_faults = finding.subject.server_faults;
         explanation.property.clone_from(&finding.run.violated);
 
         if finding.subject.weaker_level.is_some()

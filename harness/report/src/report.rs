@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_engine::conclude::verdict::Status;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::run::fault_coverage::FaultCoverage;
 
 use crate::claim::{Claim, Property};
@@ -71,6 +72,8 @@ pub struct Report<'a> {
     pub searched_faults: FaultCoverage,
     /// The names of the faults that were off, which that grid also shows.
     pub disabled_faults: Vec<String>,
+    /// The faults of servers, which have their own nouns.
+    pub server_faults: ServerFaults,
     /// Paths and commands, which are never wrapped or shortened.
     pub links: Vec<Fact>,
     /// The properties that were checked. JUnit has a test case for each.
@@ -154,6 +157,7 @@ impl<'a> Report<'a> {
             properties: Vec::new(),
             searched_faults: FaultCoverage::default(),
             disabled_faults: Vec::new(),
+            server_faults: ServerFaults::default(),
             links: Vec::new(),
             checked: Vec::new(),
             command: None,

@@ -142,6 +142,7 @@ impl<'a> Report<'a> {
         mut failures: Vec<Explanation<'a>>,
     ) -> Self {
         let mut report = Self::of_decision(title, &conclusion.decision, headline(conclusion));
+        report.server_faults = conclusion.server_faults;
         for failure in &mut failures {
             failure.compare_with(&conclusion.totals.evidence);
         }
@@ -213,7 +214,8 @@ impl<'a> Report<'a> {
         let totals = &conclusion.totals;
         self.add_fact("ran", ran(conclusion, what));
         self.add_fact("covered", covered(totals, 0));
-        self.facts.extend(faults::injected(totals));
+        self.facts
+            .extend(faults::injected(totals, self.server_faults));
         if let Some(disabled) = conclusion.disabled_faults() {
             self.add_disabled_faults(disabled);
         }

@@ -311,7 +311,7 @@ impl Plan {
             nemesis = nemesis.thinned(seeds[0]);
         }
 
-        let may_use = |family: &str| self.is_guided && self.nemesis.has(family, &capabilities);
+        let may_use = |family| self.is_guided && self.nemesis.has(family, &capabilities);
         let nemesis = nemesis.with_step_triggers(StepTriggers::new(Recipe(seed), may_use));
         let nemesis = nemesis.without(self.faults_left_out(protocol));
         Ok(nemesis.leaving_down(self.nodes_that_stay_down(protocol, seed)))
@@ -320,14 +320,19 @@ impl Plan {
     /// Lists the kinds of faults that some seed may draw.
     pub(crate) fn fault_kinds(&self, protocol: &dyn Implementation) -> Vec<&'static str> {
         let left_out = self.faults_left_out(protocol);
-        let families = self.nemesis.possible(&capabilities(protocol));
+        let families = self
+            .nemesis
+            .possible(nemesis::Catalog::COMMON, &capabilities(protocol));
         let kinds = BTreeSet::from_iter(families.iter().flat_map(|it| it.strikes).copied());
         kinds.into_iter().filter(|it| !left_out.has(it)).collect()
     }
 
     /// Returns the old messages of a guided run, if its faults include late copies.
     pub(crate) fn echoes(&self, seed: u64) -> Option<Echoes> {
-        let may_use = self.is_guided && self.nemesis.has("late", &[Capability::Late].into());
+        let may_use = self.is_guided
+            && self
+                .nemesis
+                .has(nemesis::FamilyKind::Late, &[Capability::Late].into());
         Echoes::of(Recipe(seed)).filter(|_| may_use)
     }
 

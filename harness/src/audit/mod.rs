@@ -147,8 +147,7 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Adds optional faults to the default: `disk` (power failures), `full-disk`, `clock`, `wipe`, `reset`, `sync-error` and
-    /// `corruption`.
+    /// Adds optional faults to the default, such as `disk` (power failures) or `clock`. `tribunal help audit` lists all.
     pub fn survives(mut self, faults: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         self.settings.survives.extend(texts(faults));
         self

@@ -11,6 +11,8 @@
 //! | `fuse` | the same, and needs `/dev/fuse` |
 //! | `no` | the fault is not supported, so it must be refused |
 //!
+//! The column `of_servers` stands for each fault that an audit has on request, such as `sync-error`.
+//!
 //! [`product`] has a second table, which wraps the broken servers in other features.
 
 mod cell;
@@ -20,30 +22,30 @@ mod subjects;
 mod table;
 
 table::matrix! {
-    faults:             [clock corruption disk  full_disk kill  late  packet partition pause reset sync_error wipe ]
+    faults:             [clock disk  full_disk kill  late  packet partition pause wipe  of_servers]
 
-    built_in:           [night no         push  no        push  night night  night     night no    no         night]
-    live:               [no    no         no    no        night no    night  night     night no    no         no   ]
-    actor:              [push  no         push  no        push  push  push   push      push  no    no         no   ]
-    node:               [night no         night no        push  night night  night     night no    no         night]
-    asynchronous:       [no    no         push  push      push  no    push   push      push  no    no         no   ]
+    built_in:           [night push  no        push  night night  night     night night no        ]
+    live:               [no    no    no        night no    night  night     night no    no        ]
+    actor:              [push  push  no        push  push  push   push      push  no    no        ]
+    node:               [night night no        push  night night  night     night night no        ]
+    asynchronous:       [no    push  push      push  no    push   push      push  no    no        ]
     #[needs(python3)]
-    maelstrom_stepped:  [no    no         no    no        night no    push   night     night no    no         no   ]
+    maelstrom_stepped:  [no    no    no        night no    push   night     night no    no        ]
     #[needs(python3, ptrace)]
-    maelstrom_virtual:  [no    no         no    no        night no    night  night     night no    no         no   ]
+    maelstrom_virtual:  [no    no    no        night no    night  night     night no    no        ]
     #[needs(python3)]
-    maelstrom_real:     [no    no         no    no        night no    night  night     night no    no         no   ]
+    maelstrom_real:     [no    no    no        night no    night  night     night no    no        ]
     #[needs(cc, ptrace)]
-    server_virtual:     [push  push       push  night     night no    night  push      night push  push       night]
+    server_virtual:     [push  push  night     night no    night  push      night night push      ]
     #[needs(cc)]
-    server_real:        [night fuse       fuse  fuse      night no    night  night     night night fuse       night]
+    server_real:        [night fuse  fuse      night no    night  night     night night fuse      ]
     #[needs(cc, ptrace)]
-    compose:            [night night      push  night     night no    night  night     night night night      night]
+    compose:            [night push  night     night no    night  night     night night night     ]
     #[needs(cc, python3, ptrace)]
     #[ignore = "needs `ci/install.sh linters`; ci/nightly.sh runs it"]
-    pytest:             [night night      night night     night no    night  night     night night night      night]
+    pytest:             [night night night     night no    night  night     night night night     ]
     #[needs(cc, ptrace)]
-    replay:             [night night      night push      night no    night  night     night night night      night]
+    replay:             [night night push      night no    night  night     night night night     ]
     #[needs(cc, ptrace)]
-    campaign:           [night night      night night     night no    night  night     night night night      night]
+    campaign:           [night night night     night no    night  night     night night night     ]
 }

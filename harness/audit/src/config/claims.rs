@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::plan::nemesis::{
-    Capability, FAMILIES, Family, MEMBERSHIP, Selection, all_families, enable_family,
-    families_on_request,
+    Capability, Catalog, FAMILIES, Family, FamilyKind, MEMBERSHIP, Selection,
 };
 use tribunal_engine::util::spelling;
 
@@ -17,12 +16,9 @@ const CLAIMED: [Capability; 4] = [
     Capability::Wipe,
 ];
 
-/// The fault that only simulations have.
-const ONLY_SIMULATED: &str = "late";
-
 /// Returns the optional capabilities that a run needs. The faults are those that the user named or, if none
 /// were named, those that the subject claims to survive.
-pub fn claimed(nemesis: &Selection, survives: &[&'static Family]) -> BTreeSet<Capability> {
+pub(crate) fn claimed(nemesis: &Selection, survives: &[&'static Family]) -> BTreeSet<Capability> {
     let families = match nemesis {
         Selection::None => &[],
         Selection::All | Selection::Swarm => survives,
@@ -34,118 +30,129 @@ pub fn claimed(nemesis: &Selection, survives: &[&'static Family]) -> BTreeSet<Ca
 }
 
 /// Returns whether any of these capabilities needs a disk.
-pub fn needs_disks(claimed: &BTreeSet<Capability>) -> bool {
+pub(crate) fn needs_disks(claimed: &BTreeSet<Capability>) -> bool {
     claimed.contains(&Capability::Disk) || claimed.contains(&Capability::Space)
 }
 
-/// Returns the name under which a fault is claimed: `corruption` for `corruption:sector`.
-pub(crate) fn claimed_name(name: &str) -> &str {
-    let family = name.split_once(':').map(|it| it.0);
-    family
-        .filter(|family| families_on_request().any(|it| it.name == *family))
-        .unwrap_or(name)
-}
-
-/// Lists the faults of servers that exist once a file claims to survive them, or the user names them.
-pub(crate) fn names_on_request() -> BTreeSet<&'static str> {
-    families_on_request()
-        .map(|it| claimed_name(it.name))
-        .collect()
-}
-
-/// Lists the optional faults that are not among these families, the most important first.
-pub(crate) fn names_besides(families: &[&Family]) -> Vec<&'static str> {
+/// Lists the names of all optional faults, the most important first.
+pub(crate) fn optional_names(on_request: impl Iterator<Item = &'static str>) -> Vec<&'static str> {
     const BY_IMPORTANCE: [&str; 4] = ["disk", "clock", "full-disk", "wipe"];
 
-    let is_missing = |name: &&str| {
-        let mut bases = families.iter().filter_map(|it| it.name.split(':').next());
-        bases.all(|base| base != *name)
-    };
-    let all = BY_IMPORTANCE.into_iter().chain(names_on_request());
-    all.filter(is_missing).collect()
+    BY_IMPORTANCE.into_iter().chain(on_request).collect()
 }
 
-/// Returns the optional fault with this name. The error lists all of them.
-pub(crate) fn optional_fault(name: &str) -> Result<&'static Family, String> {
-    if let Some(family) = register_on_request(name)? {
-        return Ok(family);
+/// The faults of a subject: those that it has, and those that it gets once they are named.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OfferedFaults {
+    pub(crate) catalog: Catalog,
+    pub(super) on_request: Vec<&'static Family>,
+}
+
+impl OfferedFaults {
+    fn names_on_request(&self) -> impl Iterator<Item = &'static str> {
+        self.on_request.iter().map(|it| it.name)
     }
 
-    let is_optional = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
-    let families = || FAMILIES.iter().filter(is_optional);
-    families().find(|it| it.name == name).ok_or_else(|| {
-        let names = families().map(|it| it.name).chain(names_on_request());
-        spelling::unknown("optional fault ", name, names)
-    })
-}
+    /// Lists the optional faults that are not among these families, the most important first.
+    pub(crate) fn names_besides(&self, families: &[&Family]) -> Vec<&'static str> {
+        let mut names = optional_names(self.names_on_request());
+        names.retain(|name| families.iter().all(|it| it.base_name() != *name));
+        names
+    }
 
-/// Parses the `--faults` of an audit. Also returns the optional faults that it adds to `all` or `swarm`.
-pub fn parse_faults(text: &str) -> Result<(Selection, Vec<&'static Family>), String> {
-    let names = || text.split(',').map(str::trim);
-    let base = names().find_map(|name| match name.parse() {
-        Ok(selection @ (Selection::All | Selection::Swarm)) => Some((name, selection)),
-        _ => None,
-    });
-    let Some((base, selection)) = base else {
-        register_named(text)?;
-        let selection = text.parse::<Selection>().map_err(|error| {
+    /// Adds the optional fault with this name, and returns it. The error lists all of them.
+    pub(crate) fn claim(&mut self, name: &str) -> Result<&'static Family, String> {
+        if let Some(family) = self.request(name)? {
+            return Ok(family);
+        }
+
+        let is_optional = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
+        let families = || FAMILIES.iter().filter(is_optional);
+        families().find(|it| it.name == name).ok_or_else(|| {
+            let names = families().map(|it| it.name).chain(self.names_on_request());
+            spelling::unknown("optional fault ", name, names)
+        })
+    }
+
+    /// Parses a list of faults, and adds those that exist only on request.
+    pub(crate) fn select(&mut self, text: &str) -> Result<Selection, String> {
+        let names = || text.split(',').map(str::trim);
+        for name in names() {
+            self.request(name)?;
+        }
+
+        Selection::parse(text, &self.catalog).map_err(|error| {
             let is_unknown = |name: &&str| {
-                name.parse::<Selection>().is_err() && !name.contains(':') && *name != MEMBERSHIP
+                Selection::parse(name, &self.catalog).is_err()
+                    && !name.contains(':')
+                    && *name != MEMBERSHIP
             };
-            names()
-                .find(is_unknown)
-                .map_or(error.to_string(), unknown_fault)
-        })?;
-        return Ok((selection, Vec::new()));
-    };
-
-    let added = names().filter(|name| *name != base).map(optional_fault);
-    Ok((selection, added.collect::<Result<_, _>>()?))
-}
-
-/// Returns the error for a name that is none of the faults of audits.
-fn unknown_fault(name: &str) -> String {
-    let usual = all_families()
-        .map(|it| it.name)
-        .filter(|it| *it != ONLY_SIMULATED);
-    let names = BTreeSet::from_iter(usual.chain(names_on_request()));
-    let unknown = spelling::unknown("fault ", name, names.into_iter());
-    format!("{unknown}; or all, none or swarm")
-}
-
-/// Enables a fault that exists only on request, unless a fault has its name already. Returns `None` for other names.
-fn register_on_request(name: &str) -> Result<Option<&'static Family>, String> {
-    let base = claimed_name(name);
-    if !names_on_request().contains(base) {
-        return Ok(None);
-    }
-    if let Ok(Selection::Families(known)) = name.parse() {
-        return Ok(Some(known[0]));
+            let unknown = names().find(is_unknown);
+            unknown.map_or(error.to_string(), |name| self.unknown_fault(name))
+        })
     }
 
-    if base
-        .parse::<Selection>()
-        .is_ok_and(|it| it.families()[0].is_user_defined())
-    {
-        return Err(format!(
-            "`{name}` is a built-in fault, but the subject file defines its own `{base}`; use `{base}`, or rename that"
-        ));
+    /// Parses the `--faults` of an audit. Also returns the optional faults that it adds to `all` or `swarm`.
+    pub(crate) fn parse_flag(
+        &mut self,
+        text: &str,
+    ) -> Result<(Selection, Vec<&'static Family>), String> {
+        let names = || text.split(',').map(str::trim);
+        let base = names().find_map(|name| match name.parse() {
+            Ok(selection @ (Selection::All | Selection::Swarm)) => Some((name, selection)),
+            _ => None,
+        });
+        let Some((base, selection)) = base else {
+            return Ok((self.select(text)?, Vec::new()));
+        };
+
+        let added = names()
+            .filter(|name| *name != base)
+            .map(|it| self.claim(it));
+        Ok((selection, added.collect::<Result<_, _>>()?))
     }
 
-    let Some(family) = families_on_request().find(|it| it.name == name) else {
-        let names = families_on_request()
-            .map(|it| it.name)
-            .filter(|it| claimed_name(it) == base);
-        return Err(spelling::unknown("fault ", name, names));
-    };
-    enable_family(family);
-    Ok(Some(family))
-}
+    /// Returns the error for a name that is none of the faults of audits.
+    fn unknown_fault(&self, name: &str) -> String {
+        // Only simulations have late copies.
+        let usual = self
+            .catalog
+            .families()
+            .filter(|it| it.kind != FamilyKind::Late);
+        let names = BTreeSet::from_iter(usual.map(|it| it.name).chain(self.names_on_request()));
 
-/// Enables the faults in `--faults` that exist only on request.
-pub(crate) fn register_named(names: &str) -> Result<(), String> {
-    for name in names.split(',') {
-        register_on_request(name.trim())?;
+        let unknown = spelling::unknown("fault ", name, names.into_iter());
+        format!("{unknown}; or all, none or swarm")
     }
-    Ok(())
+
+    /// Adds a fault that exists only on request, unless a fault has its name already. Returns `None` for other names.
+    pub(crate) fn request(&mut self, name: &str) -> Result<Option<&'static Family>, String> {
+        let base = name.split_once(':').map_or(name, |it| it.0);
+        let Some(&whole) = self.on_request.iter().find(|it| it.name == base) else {
+            return Ok(None);
+        };
+        if let Some(known) = self.catalog.find(name) {
+            return Ok(Some(known));
+        }
+        if self.catalog.find(base).is_some_and(Family::is_user_defined) {
+            return Err(format!(
+                "`{name}` is a built-in fault, but the subject file defines its own `{base}`; use `{base}`, or rename that"
+            ));
+        }
+
+        let mut families = vec![whole];
+        if whole.spec().is_some_and(|it| it.has_named_variants) {
+            families.extend(whole.single_variants());
+        }
+        let Some(&family) = families.iter().find(|it| it.name == name) else {
+            return Err(spelling::unknown(
+                "fault ",
+                name,
+                families.iter().map(|it| it.name),
+            ));
+        };
+
+        self.catalog.add(family);
+        Ok(Some(family))
+    }
 }

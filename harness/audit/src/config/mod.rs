@@ -29,7 +29,7 @@ pub(crate) mod placeholders;
 pub(crate) mod reply;
 pub(crate) mod s3_requests;
 #[cfg(test)]
-mod schema;
+pub(crate) mod schema;
 pub(crate) mod settings;
 pub(crate) mod spanned;
 pub(crate) mod sql_isolation;

@@ -8,15 +8,16 @@
 //!
 //! A file of version 1 is only the list.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::plan::nemesis::{Fault, Selection};
+use tribunal_engine::plan::nemesis::{Fault, Selection, ServerFaults};
 use tribunal_engine::stored::Version;
 use tribunal_histories::NodeId;
 
-use crate::config::claims::register_named;
+use crate::config::claims::OfferedFaults;
 use crate::world::seeds_folder;
 
 /// The faults of an earlier run.
@@ -70,7 +71,7 @@ impl EarlierFaults {
     ///
     /// # Errors
     /// If the run does not exist, or saved no faults.
-    pub fn of(run: &Path) -> Result<Self, String> {
+    pub fn of(run: &Path, built_in: ServerFaults) -> Result<Self, String> {
         let path = file_of(run).ok_or_else(|| {
             format!(
                 "{} contains no {FILE}; pass the run folder of a server audit, or its nodes/SEED folder",
@@ -79,7 +80,11 @@ impl EarlierFaults {
         })?;
         let wrong = |error: String| format!("{}: {error}", path.display());
         let text = fs::read_to_string(&path).map_err(|error| wrong(error.to_string()))?;
-        let file = parse(&text).map_err(|error| wrong(error.to_string()))?;
+        let mut file = parse(&text).map_err(|error| wrong(error.to_string()))?;
+        for (_, fault) in &mut file.faults {
+            built_in.resolve(fault);
+        }
+
         let run = run.to_owned();
         Ok(Self {
             run,
@@ -92,16 +97,18 @@ impl EarlierFaults {
     ///
     /// # Errors
     /// If a cluster of this many nodes cannot have them.
-    pub fn selection(&self, count: usize) -> Result<Selection, String> {
+    pub(crate) fn selection(
+        &self,
+        offered: &mut OfferedFaults,
+        count: usize,
+    ) -> Result<Selection, String> {
+        let mut families = BTreeMap::new();
         for (_, fault) in &self.faults {
-            if let Fault::Server { .. } = fault {
-                let family = fault.kind().family;
-                register_named(family)?;
-                if family.parse::<Selection>().is_err() {
-                    return Err(format!(
-                        "the subject file no longer defines the fault `{family}`"
-                    ));
-                }
+            if !fault.is_end() {
+                let name = fault.kind().family;
+                offered.request(name)?;
+                let missing = || format!("the subject file no longer defines the fault `{name}`");
+                families.insert(name, offered.catalog.find(name).ok_or_else(missing)?);
             }
             if let Some(node) = nodes_of(fault)
                 .into_iter()
@@ -112,9 +119,12 @@ impl EarlierFaults {
                 ));
             }
         }
-        Ok(Selection::for_faults(
-            self.faults.iter().map(|(_, fault)| fault),
-        ))
+
+        Ok(if families.is_empty() {
+            Selection::None
+        } else {
+            Selection::Families(families.into_values().collect())
+        })
     }
 }
 
@@ -156,7 +166,9 @@ mod tests {
     #[test]
     fn both_versions_are_read_and_a_newer_one_is_refused() {
         let folder = tempfile::tempdir().unwrap();
-        let read = || EarlierFaults::of(folder.path()).map(|earlier| earlier.faults);
+        let read = || {
+            EarlierFaults::of(folder.path(), ServerFaults::default()).map(|earlier| earlier.faults)
+        };
         let faults = [(7, Fault::Heal)];
 
         keep(folder.path(), &faults, true);

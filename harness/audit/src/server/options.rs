@@ -13,6 +13,7 @@ use tribunal_session::options::{LIMITS, SeedOptions, VerdictOptions, WORKLOAD};
 
 use super::{EvidenceSource, NODES_MAX, NetworkKind, SqlIsolation, Technique};
 use crate::Sources;
+use crate::config::claims::optional_names;
 use crate::date::DateChoice;
 use crate::embedded::Host;
 use crate::load::Load;
@@ -42,11 +43,8 @@ pub struct Options {
     pub nodes: Option<usize>,
 
     /// Faults, separated by commas, or all, swarm or none; see `tribunal list faults`
-    ///
-    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, reset, sync-error and
-    /// corruption only if the file lists them in faults.survives, or if you add them, as in all,disk. Without this flag,
-    /// the file's [[schedule]] is used if it has one.
-    #[arg(long, value_name = "NAMES", default_value = "all")]
+
+    #[arg(long, value_name = "NAMES", default_value = "all", long_help = help_of_faults())]
     #[arg(env = "TRIBUNAL_FILE_FAULTS")]
     pub faults: String,
 
@@ -230,4 +228,14 @@ fn parameter(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=');
     let (name, value) = parts.ok_or("expected NAME=VALUE, such as reads=serializable")?;
     Ok((name.to_owned(), value.to_owned()))
+}
+
+fn help_of_faults() -> String {
+    let optional = optional_names(super::faults_on_request().map(|it| it.name)).join(", ");
+    format!(
+        "Faults, separated by commas, or all, swarm or none; see `tribunal list faults`\n\n\
+         `all` includes the faults that the subject file defines. It includes these only if the file lists them in \
+         faults.survives, or if you add them, as in all,disk: {optional}. Without this flag, the file's [[schedule]] is \
+         used if it has one."
+    )
 }

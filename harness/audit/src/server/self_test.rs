@@ -14,6 +14,7 @@ use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::Capability;
+use tribunal_engine::plan::nemesis::FamilyKind;
 use tribunal_engine::run::assertions::AssertionKind;
 use tribunal_engine::search::sweep::Sweep;
 
@@ -286,7 +287,10 @@ impl Plan {
     }
 
     fn claims_durability(&self) -> bool {
-        self.settings.survives.iter().any(|it| it.name == "disk")
+        self.settings
+            .survives
+            .iter()
+            .any(|it| it.kind == FamilyKind::Disk)
     }
 
     /// Returns the outcome if no run without a group was invalid. The test still notices if something no longer succeeds.

@@ -17,12 +17,12 @@ use tribunal_histories::{History, NodeId};
 
 use super::client::results::RESULTS;
 use super::cluster::Cluster;
+use super::cluster::server_faults;
 use super::ended_run::EndedRun;
 use super::judge::{check_again, judge, unfinished};
 use super::plan::Plan;
 use super::plugins::model::UNNAMED;
 use super::violations::MEMBERS;
-use crate::config::claims::names_besides;
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short, logs_in};
 use crate::interference::Interference;
 use crate::world::RunInput;
@@ -68,12 +68,15 @@ impl Plan {
 
     /// Returns the faults that nobody has asked for. Those that are unavailable are an omission instead.
     fn disabled_faults(&self) -> Option<DisabledFaults> {
-        let possible = self.nemesis.possible(&self.capabilities());
+        let possible = self.possible_faults();
         if matches!(self.nemesis, Selection::None | Selection::Families(_)) {
             return self.faults_besides(&possible);
         }
 
-        let names = names_besides(&[&possible[..], &self.settings.survives, &self.added].concat());
+        let names = self
+            .settings
+            .faults
+            .names_besides(&[&possible[..], &self.settings.survives, &self.added].concat());
 
         let (selected, first) = (self.selected_faults(), names.first()?);
         let remedy = format!("add them as in --faults {selected},{first}");
@@ -82,15 +85,13 @@ impl Plan {
 
     /// Returns the faults that `--faults all` would add to a list or a schedule.
     fn faults_besides(&self, selected: &[&Family]) -> Option<DisabledFaults> {
-        let kind = |family: &Family| family.name.split(':').next();
-        let usual = Selection::All.possible(&self.capabilities());
+        let usual = Selection::All.possible(&self.catalog, &self.capabilities());
         let claimed = self.settings.survives.iter();
 
         let mut names = Vec::new();
         for family in claimed.chain(&usual) {
             // Power failures include kills.
-            let covers =
-                |it: &&Family| kind(it) == kind(family) || it.strikes.contains(&family.name);
+            let covers = |it: &&Family| it.kind == family.kind || it.strikes.contains(&family.name);
             let is_selected = selected.iter().any(covers);
             if !is_selected && !names.contains(&family.name) {
                 names.push(family.name);
@@ -113,6 +114,7 @@ impl Subject for Plan {
         };
         let demands = Demands {
             families: self.nemesis.families(),
+            catalog: self.catalog.clone(),
             clients_stay: true,
             may_refuse: true,
             faults_min: 1,
@@ -134,6 +136,7 @@ impl Subject for Plan {
         Description {
             claim: (!self.has_clients()).then_some(claim),
             has_faults: !matches!(self.nemesis, Selection::None),
+            server_faults: server_faults(),
             disabled_faults: self.disabled_faults(),
             exposed_nodes: Some(self.settings.exposed_nodes()),
             has_subject_file: self.test.is_none(),

@@ -9,6 +9,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use serde::de::DeserializeOwned;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::plan::workload;
 use tribunal_engine::recovery::Baseline;
@@ -42,13 +43,14 @@ fn given<T: DeserializeOwned>(name: &str) -> io::Result<Option<T>> {
 impl RunInput {
     /// Begins the test of this world, and reads the files that arrive then. From here on, the world records messages if it
     /// was asked to.
-    pub fn begin_test(&mut self) -> io::Result<()> {
+    pub fn begin_test(&mut self, faults: ServerFaults) -> io::Result<()> {
         if self.is_warm {
             nodes::delay_branches(Duration::MAX)?;
         }
         hosts::begin()?;
 
-        self.script = given(SCRIPT_FILE)?;
+        self.script = given::<Script>(SCRIPT_FILE)?.map(|it| it.resolved(faults));
+        self.playback = Playback::new(faults);
         self.baseline = given(BASELINE)?;
         self.experiment = given(EXPERIMENT)?;
 

@@ -564,7 +564,8 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
 impl<E: Subject> Scripted for InVirtualTime<E> {
     fn script(&self, run: &Outcomes) -> Option<Script> {
-        read_script(&self.shown_folder(run.seed)).ok()
+        let script = read_script(&self.shown_folder(run.seed)).ok()?;
+        Some(script.resolved(self.describe().server_faults))
     }
 
     fn run_script(
@@ -586,14 +587,16 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
     }
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {
-        take_script(&self.attempt_folder(seed, attempt)).ok()
+        let script = take_script(&self.attempt_folder(seed, attempt)).ok()?;
+        Some(script.resolved(self.describe().server_faults))
     }
 
     fn rounds(&self, seed: u64, attempt: Option<Attempt>) -> Option<RoundScript> {
-        rounds::read(&attempt.map_or_else(
+        let folder = attempt.map_or_else(
             || self.shown_folder(seed),
             |it| self.attempt_folder(seed, it),
-        ))
+        );
+        Some(rounds::read(&folder)?.resolved(self.describe().server_faults))
     }
 
     fn declarations(&self) -> Declarations {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use tribunal_engine::plan::generator::{Call, Context, Generator, Next, deferred, scripted};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::script::{Hold, Script, ScriptedOperation};
 use tribunal_engine::run::system::RunLog;
@@ -79,6 +80,8 @@ pub struct Playback(Arc<Mutex<Remaining>>);
 
 #[derive(Debug, Default)]
 struct Remaining {
+    /// The faults that the second part may name.
+    faults: ServerFaults,
     /// The time of the second part and the index of its branch, until it is read.
     continues: Option<(u64, usize)>,
     operations: Vec<ScriptedOperation>,
@@ -143,7 +146,8 @@ impl Remaining {
     fn catch_up(&mut self, now_us: u64) {
         if let Some((_, index)) = self.continues.take_if(|it| it.0 <= now_us + READ_US) {
             let note = hosts::branch_note(index).expect("the branch is due");
-            self.add(serde_json::from_str(&note).expect("the note is a script"));
+            let script: Script = serde_json::from_str(&note).expect("the note is a script");
+            self.add(script.resolved(self.faults));
         }
         for number in 0..self.holds.len() {
             if matches!(&self.holds[number], (hold, round) if hold.within_us.1 < now_us && !round.is_empty())
@@ -194,6 +198,14 @@ impl Generator for Clients {
 }
 
 impl Playback {
+    pub(super) fn new(faults: ServerFaults) -> Self {
+        let remaining = Remaining {
+            faults,
+            ..Remaining::default()
+        };
+        Self(Arc::new(Mutex::new(remaining)))
+    }
+
     fn lock(&self) -> MutexGuard<'_, Remaining> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

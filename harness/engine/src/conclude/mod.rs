@@ -20,6 +20,7 @@ use crate::investigate::regression::Standing;
 use crate::judge::evidence::{Evidence, Omission};
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::judge::{LINEARIZABILITY, violated_by};
+use crate::plan::nemesis::ServerFaults;
 use crate::run::coverage::Topic;
 use crate::search::sweep::{Finish, runs_per_seed};
 use crate::search::totals::Totals;
@@ -41,6 +42,8 @@ pub struct Conclusion {
     pub refused: SortedSet<&'static str>,
     /// The subjects that every seed ran.
     pub subjects: Vec<Description>,
+    /// The built-in faults of their kind of subject.
+    pub server_faults: ServerFaults,
     /// True if a seed always gives the same run.
     pub is_repeatable: bool,
     /// How many runs each seed has.
@@ -136,6 +139,7 @@ impl Conclusion {
             untested,
             refused: refused(&all, &totals),
             subjects: fixed,
+            server_faults: all.first().map_or_default(|it| it.server_faults),
             is_repeatable: subjects
                 .iter()
                 .all(|subject| subject.repeat().is_possible()),

@@ -75,12 +75,16 @@ pub(super) fn fit(
         )));
     }
 
+    let script = entry
+        .script
+        .clone()
+        .map(|it| it.resolved(description.server_faults));
     let mut fit = Fit {
         plan,
-        script: entry.script.clone(),
+        script: script.clone(),
         caveat: file.and_then(|it| other_flag(entry, it)),
     };
-    let Some(script) = &entry.script else {
+    let Some(script) = &script else {
         if let Some(faults) = entry.faults.as_ref().filter(|it| !it.0.is_empty())
             && !description.has_faults
         {

@@ -94,6 +94,8 @@ impl Driver<'_> {
             }
         };
 
+        let faults = subject.describe().server_faults;
+        let earlier = test.shrink.earlier.clone().map(|it| it.resolved(faults));
         let listener = RefCell::new(&mut *self.listener);
         let investigator = Investigator {
             effort: test.shrink.effort,
@@ -104,7 +106,7 @@ impl Driver<'_> {
                 is_spent: &|| test.is_interrupted() || measuring.is_over(),
                 interrupted: &is_over,
             },
-            earlier: test.shrink.earlier.as_ref(),
+            earlier: earlier.as_ref(),
             progress: &|to| listener.borrow_mut().notify(Phase::Shrunk { seed, to }),
         };
         let finding = investigator.investigate(subject, run, Vec::new())?;

@@ -20,7 +20,7 @@ use tribunal_histories::{NodeId, Value};
 pub use self::layout::Layout;
 use super::affinity::Affinity;
 use super::declarations::Declarations;
-use super::nemesis::{Fault, RoundScript};
+use super::nemesis::{Fault, RoundScript, ServerFaults};
 
 /// The time between the end of all faults and an added final operation.
 const SETTLE_US: u64 = 3_000_000;
@@ -122,6 +122,16 @@ impl ScriptedOperation {
 }
 
 impl Script {
+    /// Gives their traits to the faults of a script that was read from a file.
+    #[must_use]
+    pub fn resolved(mut self, faults: ServerFaults) -> Self {
+        for (_, fault) in &mut self.faults {
+            faults.resolve(fault);
+        }
+        self.rounds = self.rounds.map(|it| it.resolved(faults));
+        self
+    }
+
     /// Returns the number of clients that its operations need.
     pub fn client_count(&self) -> usize {
         let threads = self.operations.iter().map(|it| it.thread);

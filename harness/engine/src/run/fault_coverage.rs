@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeSet;
 
 pub use crate::plan::nemesis::OutageKind;
-use crate::plan::nemesis::{AllowedFaults, Fault, Selection, Shape, Topology};
+use crate::plan::nemesis::{AllowedFaults, Fault, Shape, Topology};
 
 /// A class of faults. A field that is `None` matches all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -88,9 +88,11 @@ impl FaultCoverage {
             / 2;
         let mut outage_ends_us = 0;
         for (index, (at_us, fault)) in faults.iter().enumerate() {
-            let Some(family) = Selection::for_faults([fault]).families().pop() else {
+            if fault.is_end() {
                 continue;
-            };
+            }
+
+            let family = fault.family_name();
             let duration_us = duration_us(&faults[index..]);
             // The leaders at the same moment already lack the victim of a kill.
             let leaders = leaders
@@ -108,7 +110,7 @@ impl FaultCoverage {
                 continue;
             }
 
-            self.tried.extend(classes(family.name, None, &[]));
+            self.tried.extend(classes(family, None, &[]));
             for (shape, targets) in Shape::of(fault, allowed.nodes) {
                 let hits_leader = !targets.and(leaders).is_empty();
                 let conditions = [
@@ -120,8 +122,7 @@ impl FaultCoverage {
                     ),
                     (Condition::Overlapping, overlaps),
                 ];
-                self.tried
-                    .extend(classes(family.name, Some(shape), &conditions));
+                self.tried.extend(classes(family, Some(shape), &conditions));
             }
         }
         self.add_outages(allowed, faults, has_leader);
@@ -261,6 +262,7 @@ mod tests {
     use tribunal_histories::NodeId;
 
     use super::*;
+    use crate::plan::nemesis::Selection;
     use crate::plan::nemesis::{DiskLoss, Family, Grudge};
 
     #[test]

@@ -10,9 +10,7 @@ use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::Invocation;
-use crate::plan::nemesis::{
-    DiskLoss, Fault, Grudge, Members, Nemesis, OwnFault, PacketRates, ServerFault,
-};
+use crate::plan::nemesis::{DiskLoss, Fault, Grudge, Members, Nemesis, PacketRates, ServerFault};
 pub use inject::{CannotInject, inject};
 pub use run_log::RunLog;
 
@@ -131,12 +129,7 @@ pub trait SystemUnderTest {
         None
     }
 
-    /// Returns the power to run the programs of users' faults, if there is one.
-    fn as_own(&mut self) -> Option<&mut dyn RunOwnFault> {
-        None
-    }
-
-    /// Returns the interface for the built-in faults of servers, if the system supports them.
+    /// Returns the interface for the faults of servers, if the system supports them.
     fn as_server(&mut self) -> Option<&mut dyn RunServerFault> {
         None
     }
@@ -209,16 +202,7 @@ pub trait SetClock {
     fn reset(&mut self);
 }
 
-/// Programs of the user's can begin a fault and end it.
-pub trait RunOwnFault {
-    /// Begins the fault at these nodes.
-    fn begin(&mut self, fault: OwnFault, nodes: &BTreeSet<NodeId>);
-
-    /// Ends the fault wherever it was begun.
-    fn end(&mut self, fault: OwnFault);
-}
-
-/// The built-in faults of servers can begin and end.
+/// The faults of servers can begin and end.
 pub trait RunServerFault {
     fn begin(&mut self, fault: ServerFault, nodes: &BTreeSet<NodeId>);
 

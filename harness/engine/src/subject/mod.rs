@@ -32,6 +32,7 @@ use crate::judge::obligation::{Need, Obligation};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
+use crate::plan::nemesis::ServerFaults;
 use crate::plan::workload;
 use crate::run::coverage::Demands;
 use crate::run::events::Timeline;
@@ -176,6 +177,8 @@ pub struct Description {
     pub exposed_nodes: Option<usize>,
     /// The requested faults that are skipped because the system does not claim to survive them.
     pub skipped_faults: Option<String>,
+    /// The built-in faults of its kind of subject, selected or not.
+    pub server_faults: ServerFaults,
     /// The faults that `all`, `swarm` or another default leaves out.
     pub disabled_faults: Option<DisabledFaults>,
     /// What all runs leave out.
@@ -231,6 +234,7 @@ impl Description {
             has_faults: true,
             exposed_nodes: None,
             skipped_faults: None,
+            server_faults: ServerFaults::default(),
             disabled_faults: None,
             omissions: Vec::new(),
             has_subject_file: false,

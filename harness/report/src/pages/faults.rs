@@ -1,6 +1,7 @@
 //! The colours of faults, and the grid of those that a search has tried.
 
 use maud::{Html, html};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::run::fault_coverage::{Condition, FaultClass, FaultCoverage};
 use tribunal_histories::SortedSet;
 
@@ -72,7 +73,7 @@ impl<'a> Palette<'a> {
 }
 
 /// Returns a row for each shape of each fault, and a column for each situation in which the search could inject it.
-pub(super) fn grid(faults: &FaultCoverage, disabled: &[String]) -> Html {
+pub(super) fn grid(faults: &FaultCoverage, disabled: &[String], of_servers: ServerFaults) -> Html {
     let possible = &faults.possible;
     if possible.is_empty() {
         return Html::default();
@@ -103,12 +104,12 @@ pub(super) fn grid(faults: &FaultCoverage, disabled: &[String]) -> Html {
                     thead { tr { th { "fault" } @for (_, heading) in &columns { th { (heading) } } } }
                     @for row in possible.iter().filter(|it| it.condition.is_none()) {
                         tr {
-                            th scope="row" { (palette.swatch(&row.family)) (describe(row)) }
+                            th scope="row" { (palette.swatch(&row.family)) (describe(row, of_servers)) }
                             @for (condition, _) in &columns { (cell(row, *condition)) }
                         }
                     }
                     @for name in disabled {
-                        tr { th scope="row" { i.swatch {} (noun(name)) } td.disabled colspan=(columns.len()) { "disabled (" code { (name) } ")" } }
+                        tr { th scope="row" { i.swatch {} (noun(name, of_servers)) } td.disabled colspan=(columns.len()) { "disabled (" code { (name) } ")" } }
                     }
                 }
             }
@@ -144,7 +145,7 @@ mod tests {
             ..FaultCoverage::default()
         };
 
-        let grid = grid(&faults, &["disk".to_owned()]).into_string();
+        let grid = grid(&faults, &["disk".to_owned()], ServerFaults::default()).into_string();
 
         let (tried, untried) = (
             r#"<td class="tried">✓ tried</td>"#,

@@ -73,7 +73,7 @@ pub fn render(report: &Report<'_>, extra: &Html) -> String {
         @if !report.failures.is_empty() { (hints) }
         (claim::tables(&report.claim))
         @if report.failures.is_empty() { (claim::properties(&report.properties)) }
-        (faults::grid(&report.searched_faults, &report.disabled_faults))
+        (faults::grid(&report.searched_faults, &report.disabled_faults, report.server_faults))
         (extra)
         @if report.failures.is_empty() { (hints) } @else { (claim::properties(&report.properties)) }
         (tested::tables(&report.tested))
@@ -163,6 +163,7 @@ fn judged_history<'a>(failure: &Explanation<'a>) -> Option<JudgedHistory<'a>> {
     };
     let mut judged = JudgedHistory::of_run(name, failure.history, failure.verdict)?;
     judged.lines = failure.lines;
+    judged.server_faults = failure.server_faults;
     judged.request = failure.request.map_or(judged.request, CheckRequest::clone);
     Some(judged)
 }

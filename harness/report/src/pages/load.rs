@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use maud::{Html, html};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::unsent::was_sent;
 use tribunal_histories::{History, Outcome, OutcomeCounts};
 
@@ -98,12 +99,12 @@ pub fn spans(history: &History, end_ns: u64) -> Vec<Span> {
 
 /// Returns two charts over the same time, as a part of a page: the rates, and the latencies. Empty if there are no
 /// times.
-pub fn charts(history: &History) -> Html {
-    titled_charts(history, "Rate and latency")
+pub fn charts(history: &History, of_servers: ServerFaults) -> Html {
+    titled_charts(history, of_servers, "Rate and latency")
 }
 
 /// Returns the [`charts`] under another heading.
-pub fn titled_charts(history: &History, heading: &str) -> Html {
+pub fn titled_charts(history: &History, of_servers: ServerFaults, heading: &str) -> Html {
     let Some(load) = Load::of(history) else {
         return Html::default();
     };
@@ -129,7 +130,7 @@ pub fn titled_charts(history: &History, heading: &str) -> Html {
     html! {
         section.load {
             h2 { (heading) }
-            p.whole { @for kind in palette.kinds() { (palette.swatch(kind)) (noun(kind)) " " } }
+            p.whole { @for kind in palette.kinds() { (palette.swatch(kind)) (noun(kind, of_servers)) " " } }
             (chart("operations per second", &load, &rates, false))
             (chart("latency (ms, logarithmic)", &load, &times, true))
         }
@@ -273,7 +274,7 @@ mod tests {
         assert_eq!(load.spans, [partition]);
         assert_eq!([nice(0.3), nice(120.0), nice(500.0)], [0.5, 200.0, 500.0]);
         assert_eq!(decades(&[0.4, 30.0]), [0.1, 1.0, 10.0, 100.0]);
-        let charts = charts(&history).into_string();
+        let charts = charts(&history, ServerFaults::default()).into_string();
         assert!(charts.contains("<title>partition</title>"), "{charts}");
     }
 }

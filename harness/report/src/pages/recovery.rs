@@ -13,6 +13,7 @@
 mod answers;
 
 use maud::{Html, html};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::SortedSet;
 
@@ -56,7 +57,7 @@ pub(super) fn part(failure: &Explanation<'_>) -> Html {
             div {
                 div {
                     div.glance role="img" aria-label="the operations that succeeded at each node over time, and the faults" {
-                        @for (class, width) in [("wide", 840.0), ("middle", 680.0), ("narrow", 360.0)] { (svg(&answers, class, width)) }
+                        @for (class, width) in [("wide", 840.0), ("middle", 680.0), ("narrow", 360.0)] { (svg(&answers, failure.server_faults, class, width)) }
                     }
                     p.whole { i.swatch.ok {} "succeeded (upper half) " i.swatch.fail {} "failed or timed out (lower half). Each side of the dashed line has its own scale of time." }
                 }
@@ -91,7 +92,7 @@ fn share(answers: &Answers, at_ns: u64) -> f64 {
     }
 }
 
-fn svg(answers: &Answers, class: &str, width: f64) -> Html {
+fn svg(answers: &Answers, of_servers: ServerFaults, class: &str, width: f64) -> Html {
     let palette = Palette::of(answers.faults.iter().map(|(.., name)| &**name));
     let faults = Vec::from_iter(palette.kinds());
     let functions = SortedSet::from_iter(answers.all.iter().map(|it| &*it.function));
@@ -129,7 +130,7 @@ fn svg(answers: &Answers, class: &str, width: f64) -> Html {
                 }
             }
             @for (row, name) in faults.iter().enumerate() {
-                text x=(LEFT - 8.0) y=(row as f64 * ROW + 12.0) text-anchor="end" { (shortened(&noun(name), LABEL_MAX)) }
+                text x=(LEFT - 8.0) y=(row as f64 * ROW + 12.0) text-anchor="end" { (shortened(&noun(name, of_servers), LABEL_MAX)) }
                 @for (from, to, _) in answers.faults.iter().filter(|(.., other)| other == name) {
                     rect fill=(palette.colour(name)) x=(x(*from)) y=(row as f64 * ROW + 3.0) width=((x(*to) - x(*from)).max(MARK)) height=(ROW - 6.0) {}
                 }

@@ -1,6 +1,7 @@
 //! Draws a run in which nothing is wrong: its faults and the clients' operations over time.
 
 use maud::{Html, html};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::unsent::was_sent;
 use tribunal_engine::run::events::StepKind;
 use tribunal_engine::util::quantity::{counted, grouped};
@@ -149,7 +150,7 @@ impl RunPicture {
     }
 
     /// Returns the picture for a large screen or for a phone.
-    pub fn part(&self, which: &str) -> Html {
+    pub fn part(&self, which: &str, of_servers: ServerFaults) -> Html {
         let palette = Palette::of(self.faults.iter().map(|(.., name)| &**name));
         let all = counted(self.operations.len() as u64, "operation");
         let label = format!(
@@ -160,7 +161,7 @@ impl RunPicture {
         );
         html! {
             div.glance role="img" aria-label=(label) {
-                @for (class, width) in [("wide", 960.0), ("middle", 640.0), ("narrow", 360.0)] { (self.svg(class, width, &palette)) }
+                @for (class, width) in [("wide", 960.0), ("middle", 640.0), ("narrow", 360.0)] { (self.svg(class, width, &palette, of_servers)) }
             }
             p.whole {
                 (which) ": " (all)
@@ -171,7 +172,13 @@ impl RunPicture {
         }
     }
 
-    fn svg(&self, class: &str, width: f64, palette: &Palette<'_>) -> Html {
+    fn svg(
+        &self,
+        class: &str,
+        width: f64,
+        palette: &Palette<'_>,
+        of_servers: ServerFaults,
+    ) -> Html {
         let (lanes, names) = (self.lanes(), Vec::from_iter(palette.kinds()));
         let x = |at_ns: u64| {
             let part = at_ns.min(self.end_ns) as f64 / self.end_ns as f64;
@@ -187,7 +194,7 @@ impl RunPicture {
                 (Html::from_already_escaped_const(STYLE))
                 @for (row, name) in names.iter().enumerate() {
                     @let top = row as f64 * FAULT;
-                    text.name x=(LEFT - 8.0) y=(top + 14.0) text-anchor="end" { (shortened(&noun(name), LABEL_MAX)) }
+                    text.name x=(LEFT - 8.0) y=(top + 14.0) text-anchor="end" { (shortened(&noun(name, of_servers), LABEL_MAX)) }
                     @for (from, to, _) in self.faults.iter().filter(|(.., other)| other == name) {
                         rect fill=(palette.colour(name)) x=(x(*from)) y=(top + 3.0) width=((x(*to) - x(*from)).max(3.0)) height=(FAULT - 6.0) rx="2" {}
                     }

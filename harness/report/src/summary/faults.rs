@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 
 use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::DisabledFaults;
 use tribunal_engine::util::quantity::counted;
@@ -17,16 +18,13 @@ use tribunal_engine::util::quantity::counted;
 use super::{NAMED_MAX, never_seen, some_of};
 use crate::report::{Fact, NOT_TRIED, Report};
 
-/// The nouns for the built-in faults, by the name of a family or of the faults in a history.
-const NOUNS: [(&str, &str); 27] = [
+/// The nouns for the faults that the engine defines, by the name of a family or of the faults in a history.
+const NOUNS: [(&str, &str); 19] = [
     ("add empty member", "empty member addition"),
     ("add member", "member addition"),
     ("clock", "clock fault"),
     ("clock bump", "clock jump"),
     ("clock rate", "clock drift"),
-    ("corruption", "file corruption"),
-    ("corruption:bit-flip", "bit flip"),
-    ("corruption:truncate", "file truncation"),
     ("disk", "power failure"),
     ("disk:slow", "slow disk"),
     ("full disk", "full disk"),
@@ -39,25 +37,23 @@ const NOUNS: [(&str, &str); 27] = [
     ("partition", "partition"),
     ("pause", "pause"),
     ("remove member", "member removal"),
-    ("reset", "connection reset"),
-    ("reset connections", "connection reset"),
     ("slow disk", "slow disk"),
-    ("stop", "graceful restart"),
-    ("sync-error", "fsync error"),
-    ("upgrade", "upgrade"),
     ("wipe", "disk wipe"),
 ];
 
 /// Returns the noun for one fault: `power failure` for `disk`. An `s` makes it a plural.
-pub fn noun(name: &str) -> String {
-    match NOUNS.iter().find(|(known, _)| *known == name) {
-        Some((_, noun)) => (*noun).to_owned(),
-        None => format!("`{name}` fault"),
-    }
+pub fn noun(name: &str, of_servers: ServerFaults) -> String {
+    let common = NOUNS.iter().find(|it| it.0 == name).map(|it| it.1);
+    let spec = of_servers
+        .iter()
+        .find(|it| it.name == name || it.event_name() == name);
+
+    let known = common.or(spec.map(|it| it.noun));
+    known.map_or_else(|| format!("`{name}` fault"), str::to_owned)
 }
 
 /// Counts the injected faults, the most frequent first.
-pub(super) fn injected(totals: &Totals) -> Option<Fact> {
+pub(super) fn injected(totals: &Totals, of_servers: ServerFaults) -> Option<Fact> {
     let mut faults = Vec::from_iter(totals.injected_faults());
     faults.sort_by_key(|(_, count)| Reverse(*count));
     if faults.is_empty() {
@@ -68,7 +64,7 @@ pub(super) fn injected(totals: &Totals) -> Option<Fact> {
 
     let describe = |(name, count): (&str, u64)| match name {
         "kill" => counted(count, "kill") + &losses(totals),
-        _ => counted(count, &noun(name)),
+        _ => counted(count, &noun(name, of_servers)),
     };
     let faults = Vec::from_iter(faults.into_iter().map(describe));
     Some(Fact::new("faults", faults.join(", ")))
@@ -100,7 +96,12 @@ fn losses(totals: &Totals) -> String {
 impl Report<'_> {
     /// Says which faults were off, and how to test them.
     pub fn add_disabled_faults(&mut self, disabled: &DisabledFaults) {
-        let nouns = Vec::from_iter(disabled.names.iter().map(|name| noun(name) + "s"));
+        let nouns = Vec::from_iter(
+            disabled
+                .names
+                .iter()
+                .map(|name| noun(name, self.server_faults) + "s"),
+        );
         let text = format!("{}; {}", some_of(&nouns), disabled.remedy);
         self.add_fact("disabled", text);
         self.disabled_faults.clone_from(&disabled.names);
@@ -119,13 +120,16 @@ mod tests {
     #[test]
     fn power_failures_are_counted_within_kills() {
         let mut totals = Totals::default();
-        assert_eq!(injected(&totals).unwrap().text, "none");
+        assert_eq!(
+            injected(&totals, ServerFaults::default()).unwrap().text,
+            "none"
+        );
 
         let faults = [("kill", 2), ("restart", 2), ("packet", 3), ("reload", 1)];
         totals.faults.extend(faults);
         totals.evidence.count(Effect::PowerFailures, 4);
         assert_eq!(
-            injected(&totals).unwrap().text,
+            injected(&totals, ServerFaults::default()).unwrap().text,
             "3 packet faults, 2 kills (a node lost power 4 times), 1 `reload` fault"
         );
     }

@@ -16,11 +16,14 @@ pub(crate) fn faults(conclusion: &Conclusion) -> SortedSet<String> {
 
     let families = conclusion.untested.iter().filter_map(|doubt| match doubt {
         Doubt::Unmet(unmet) if matches!(unmet.obligation(), Obligation::Fault { .. }) => {
-            Some(noun(&super::unmet::names(unmet)))
+            Some(noun(&super::unmet::names(unmet), conclusion.server_faults))
         }
         _ => None,
     });
-    kinds.map(|kind| noun(kind)).chain(families).collect()
+    kinds
+        .map(|kind| noun(kind, conclusion.server_faults))
+        .chain(families)
+        .collect()
 }
 
 /// Lists the probes of the protocol that no run has hit.

@@ -1,6 +1,7 @@
 //! The facts about a search: its runs, what it has learned, and whether it was still reaching new behaviour.
 
 use tribunal_engine::conclude::Conclusion;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::plan::nemesis::Shape;
 use tribunal_engine::run::fault_coverage::{
     Condition, FaultClass, FaultCoverage, LongestOutage, OutageKind,
@@ -70,7 +71,12 @@ impl Report<'_> {
     }
 
     fn add_untried(&mut self, faults: &FaultCoverage, can_be_long: bool, snapshot: Option<String>) {
-        let untried = Vec::from_iter(faults.untried().into_iter().map(describe));
+        let untried = Vec::from_iter(
+            faults
+                .untried()
+                .into_iter()
+                .map(|it| describe(it, self.server_faults)),
+        );
         let kinds = self.facts.extract_if(.., |it| it.label == NOT_TRIED).last();
         let lines = [
             kinds.map(|it| it.text),
@@ -162,8 +168,8 @@ fn describe_outage(outage: &LongestOutage) -> String {
 }
 
 /// Describes a class of faults: `kill of the leader`.
-pub(crate) fn describe(class: &FaultClass) -> String {
-    let family = noun(&class.family);
+pub(crate) fn describe(class: &FaultClass, of_servers: ServerFaults) -> String {
+    let family = noun(&class.family, of_servers);
     let (node, when) = match class.condition {
         None => ("one node", ""),
         Some(Condition::AtLeader) => ("the leader", ""),

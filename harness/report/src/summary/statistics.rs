@@ -15,7 +15,7 @@ use crate::report::{Fact, Tested};
 pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
     let totals = &conclusion.totals;
     let faults = totals.injected_faults().into_iter();
-    let faults = faults.map(|(name, count)| (noun(name), count));
+    let faults = faults.map(|(name, count)| (noun(name, conclusion.server_faults), count));
     let faults = faults.chain(never_seen::faults(conclusion).into_iter().map(|it| (it, 0)));
     let unreached = never_seen::in_nodes(conclusion)
         .into_iter()

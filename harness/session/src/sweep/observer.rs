@@ -249,13 +249,20 @@ impl Seen {
         finding: Option<&Finding>,
         limit: Duration,
     ) -> Html {
+        let faults = subjects
+            .first()
+            .map_or_default(|it| it.describe().server_faults);
         if let Some(finding) = finding {
             return if finding.trace.is_some() {
                 Html::default()
             } else if finding.shrinking.is_some() {
-                titled_charts(&finding.run.history, "Rate and latency before shrinking")
+                titled_charts(
+                    &finding.run.history,
+                    faults,
+                    "Rate and latency before shrinking",
+                )
             } else {
-                charts(&finding.run.history)
+                charts(&finding.run.history, faults)
             };
         }
         let Some((run, mut outcomes)) = self.busiest else {
@@ -274,9 +281,9 @@ impl Seen {
         };
         html! {
             @if let Some(picture) = picture {
-                section { h2 { "One of the runs" } (picture.part(&format!("seed {}", run.seed))) }
+                section { h2 { "One of the runs" } (picture.part(&format!("seed {}", run.seed), faults)) }
             }
-            @if !has_steps { (charts(&outcomes.history)) }
+            @if !has_steps { (charts(&outcomes.history, faults)) }
         }
     }
 

@@ -8,6 +8,7 @@ use tribunal_report::pages::picture::{JudgedHistory, page};
 pub fn page_of<S: Spec>(recorder: &Recorder<S>) -> String {
     let verdict = recorder.check(&|| false);
     page(&JudgedHistory {
+        server_faults: Default::default(),
         name: "recorder",
         history: &recorder.told(),
         lines: &[],

@@ -52,7 +52,7 @@ fn flag_for(list: &str) -> Option<&'static str> {
         Some("--set")
     } else if workload::REGISTRY.iter().any(|it| it.name == first) {
         Some("--workload")
-    } else if nemesis::all_families().any(|it| it.name == first) {
+    } else if nemesis::FAMILIES.iter().any(|it| it.name == first) {
         Some("--faults")
     } else {
         None

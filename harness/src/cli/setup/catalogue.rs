@@ -3,11 +3,12 @@
 //! To add a new kind of thing, add a line to [`SECTIONS`] and a function. A new thing of an existing kind only needs a
 //! line in its own registry.
 
+use tribunal_audit::server::server_faults;
 use tribunal_audit::server::{built_in, operations};
 use tribunal_checkers::model::Shape;
 use tribunal_checkers::properties::{PropertyInfo, events, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
-use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, server_families};
+use tribunal_engine::plan::nemesis::{FAMILIES, MEMBERSHIP_FAMILY, SELECTIONS};
 use tribunal_engine::plan::workload::{self, System};
 use tribunal_histories::{Format, SortedSet};
 use tribunal_maelstrom::codec::WorkloadCodec;
@@ -279,7 +280,11 @@ fn faults() -> Vec<Entry> {
             .with("needs to", family.needs)
             .with("variants", variants)
     });
-    let of_servers = server_families().map(|it| Entry::new(it.name, it.about));
+    let of_servers = server_faults()
+        .families()
+        .map(|it| Entry::new(it.name, it.about));
+    let of_servers =
+        of_servers.chain([Entry::new(MEMBERSHIP_FAMILY.name, MEMBERSHIP_FAMILY.about)]);
     let selections = SELECTIONS.iter().map(Entry::of_pair);
     families.chain(of_servers).chain(selections).collect()
 }

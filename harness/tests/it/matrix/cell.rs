@@ -5,6 +5,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tribunal::Failure;
 use tribunal::testing::Reason;
+use tribunal_audit::server::faults_on_request;
+use tribunal_engine::plan::nemesis::{FaultSpec, POWER_FAILURE};
 
 use crate::support::invocation::Ended;
 
@@ -20,6 +22,19 @@ pub(super) fn batches() -> Range<u64> {
     first..first + BATCHES_MAX
 }
 
+/// Returns the names of the faults in a column.
+pub(super) fn faults_of(column: &str) -> Vec<&'static str> {
+    match column {
+        "of_servers" => faults_on_request().map(|it| it.name).collect(),
+        _ => vec![column.replace('_', "-").leak()],
+    }
+}
+
+/// Returns the description of a fault of servers.
+pub(super) fn spec_of(fault: &str) -> Option<&'static FaultSpec> {
+    faults_on_request().find(|it| it.name == fault)
+}
+
 /// One way of testing and one fault.
 pub(super) struct Cell {
     way: &'static str,
@@ -28,9 +43,10 @@ pub(super) struct Cell {
 }
 
 impl Cell {
-    pub(super) fn new(way: &'static str, column: &str, run: fn(Trial) -> Outcome) -> Self {
-        let fault = column.replace('_', "-").leak();
-        Self { way, fault, run }
+    /// Returns a cell for each fault of a column.
+    pub(super) fn all_in(way: &'static str, column: &str, run: fn(Trial) -> Outcome) -> Vec<Self> {
+        let faults = faults_of(column).into_iter();
+        faults.map(|fault| Self { way, fault, run }).collect()
     }
 
     /// Requires that the fault breaks its subject, and that the same seeds pass without the mistake or the fault.
@@ -58,15 +74,23 @@ impl Cell {
 
     /// Returns a similar or weaker fault that the broken subject must survive.
     fn neighbour(&self) -> Option<&'static str> {
+        if let Some(spec) = spec_of(self.fault) {
+            let weaker = [
+                (spec.resets_connections, "partition"),
+                (spec.destroys_data, "kill"),
+                (spec.includes.contains(&POWER_FAILURE), "disk"),
+            ];
+            return weaker.into_iter().find(|it| it.0).map(|it| it.1);
+        }
+
         match (self.way, self.fault) {
             // A simulated kill can also come between a reply and the write after it.
             ("actor" | "node", "disk") => None,
             // These mistakes need only a new leader.
             ("built_in" | "node", "pause") | ("live", "kill" | "pause") => None,
-            (_, "disk" | "full-disk" | "corruption" | "wipe") => Some("kill"),
-            (_, "sync-error") => Some("disk"),
+            (_, "disk" | "full-disk" | "wipe") => Some("kill"),
             (_, "kill") => Some("pause"),
-            (_, "pause" | "reset") => Some("partition"),
+            (_, "pause") => Some("partition"),
             (_, "late") => Some("packet"),
             _ => None,
         }

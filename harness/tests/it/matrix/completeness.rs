@@ -7,6 +7,7 @@ use std::path::Path;
 use regex_lite::Regex;
 use tribunal_engine::plan::nemesis::FAMILIES;
 
+use super::cell::faults_of;
 use super::{FAULTS, WAYS};
 use crate::support::invocation::Place;
 
@@ -102,7 +103,11 @@ fn every_fault_has_a_column() {
 
     let families = FAMILIES.iter().map(|family| family.name.to_owned());
     let faults: BTreeSet<_> = families.chain(captures("([a-z-]+)", &claims)).collect();
-    let columns = FAULTS.iter().map(|name| name.replace('_', "-")).collect();
+    let columns = FAULTS
+        .iter()
+        .flat_map(|it| faults_of(it))
+        .map(str::to_owned)
+        .collect();
     assert_eq!(faults, columns, "add a column to matrix.rs\n{refusal}");
 }
 

@@ -16,7 +16,7 @@ macro_rules! matrix {
 
                 use crate::matrix::{cell::Cell, subjects, table::matrix};
 
-                matrix!(@$cell $attributes Cell::new(stringify!($way), stringify!($fault), subjects::$way));
+                matrix!(@$cell $attributes Cell::all_in(stringify!($way), stringify!($fault), subjects::$way));
             })*
         }
     };
@@ -24,14 +24,14 @@ macro_rules! matrix {
         $($attributes)*
         #[test]
         fn is_refused() {
-            $cell.assert_refused();
+            $cell.iter().for_each(Cell::assert_refused);
         }
     };
     (@push [$($attributes:tt)*] $cell:expr) => {
         $($attributes)*
         #[test]
         fn on_push() {
-            $cell.assert_effective();
+            $cell.iter().for_each(Cell::assert_effective);
         }
     };
     (@night [$($attributes:tt)*] $cell:expr) => {
@@ -39,7 +39,7 @@ macro_rules! matrix {
         #[test]
         #[ignore = "slow, or in real time; ci/nightly.sh runs it"]
         fn nightly() {
-            $cell.assert_effective();
+            $cell.iter().for_each(Cell::assert_effective);
         }
     };
     (@fuse [$($attributes:tt)*] $cell:expr) => {

@@ -82,9 +82,12 @@ fn old_worlds_fail_until_their_program_is_fixed() {
 fn the_faults_of_a_run_keep_their_times_and_targets() {
     let faults = |folder| {
         json!(
-            tribunal_audit::server::EarlierFaults::of(&sample(folder))
-                .unwrap()
-                .faults
+            tribunal_audit::server::EarlierFaults::of(
+                &sample(folder),
+                tribunal_audit::server::server_faults()
+            )
+            .unwrap()
+            .faults
         )
     };
 
@@ -176,7 +179,8 @@ fn the_counts_of_a_shard_are_read_as_a_subtotal() {
     let stored = shard["parts"][0]["subtotal"].to_string();
 
     let subtotal = serde_json::from_str(stored.leak()).unwrap();
-    let conclusion = tribunal_engine::driver::Subtotal::conclude(vec![subtotal]);
+    let conclusion =
+        tribunal_engine::driver::Subtotal::conclude(vec![subtotal], Default::default());
     assert_eq!(conclusion.totals.runs, 2);
 }
 

@@ -25,7 +25,6 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema, schema_for};
 use serde_json::{Map, Value, json};
 use tribunal_engine::judge::level::Promise;
 
-use super::claims::names_besides;
 use super::database::statements;
 use super::network_kind::NetworkKind;
 use super::spanned::Spanned;
@@ -90,13 +89,6 @@ pub(super) fn date(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "examples": ["2028-02-29", "2028-02-29T23:59:00Z", "now"]})
 }
 
-pub(super) fn optional_faults(_: &mut SchemaGenerator) -> Schema {
-    let names = names_besides(&[]);
-    let pattern = format!("^({})(:.+)?$", names.join("|"));
-    let name = json!({"type": "string", "pattern": pattern, "examples": names});
-    json_schema!({"type": "array", "items": name})
-}
-
 pub(super) fn targets(_: &mut SchemaGenerator) -> Schema {
     let target = one_of(&["one", "primaries", "minority", "majority", "all"]);
     json_schema!({"type": "array", "items": target})
@@ -152,7 +144,8 @@ fn for_toml(schema: &mut Schema) {
     }
 }
 
-fn schema() -> Schema {
+/// Returns the schema, in which `survives` may list the `optional` faults.
+fn schema(optional: &[&str]) -> Schema {
     let settings = SchemaSettings::draft07().with_transform(RecursiveTransform(for_toml));
     let mut generator = settings.into_generator();
     let own_fault = generator.subschema_for::<OwnFaultTable>();
@@ -161,7 +154,14 @@ fn schema() -> Schema {
 
     // Any other key of `[faults]` names a fault of the user.
     let faults = root.pointer_mut(&format!("/definitions/{}", FaultsTable::schema_name()));
-    faults.expect("[faults] has a definition")["additionalProperties"] = json!(own_fault);
+    let faults = faults.expect("[faults] has a definition");
+    faults["additionalProperties"] = json!(own_fault);
+
+    let survives = &mut faults["properties"]["survives"];
+    let pattern = format!("^({})(:.+)?$", optional.join("|"));
+    survives["items"] = json!({"type": "string", "pattern": pattern, "examples": optional});
+    let begun = survives["description"].as_str().unwrap();
+    survives["description"] = json!(format!("{begun} `{}`.", optional.join("`, `")));
     root
 }
 
@@ -181,15 +181,13 @@ fn assert_is_current(name: &str, update: impl Fn(&str) -> String) {
     }
 }
 
-#[test]
-fn the_schema_in_the_reference_is_up_to_date() {
-    let text = serde_json::to_string_pretty(&schema()).unwrap() + "\n";
+/// Compares the schema and the tables of keys with the reference.
+pub(crate) fn assert_reference_is_current(optional_faults: &[&str]) {
+    let schema = schema(optional_faults);
+    let text = serde_json::to_string_pretty(&schema).unwrap() + "\n";
     assert_is_current("subject.schema.json", |_| text.clone());
-}
 
-#[test]
-fn the_keys_in_the_reference_are_up_to_date() {
-    let schema = json!(schema());
+    let schema = json!(schema);
     for name in reference::PAGES {
         assert_is_current(name, |page| reference::updated(page, &schema));
     }

@@ -232,7 +232,7 @@ impl Settings {
         Layout {
             groups: groups.collect(),
             served: self.served.clone(),
-            commands: 0,
+            ..Layout::default()
         }
     }
 
@@ -379,7 +379,10 @@ for = "1s"
             (3, NodeId(4))
         );
         let aimed = [3, 4, 2].map(NodeId).to_vec();
-        assert_eq!(settings.schedule().unwrap()[0].target, Target::Nodes(aimed));
+        assert_eq!(
+            settings.schedule(&mut Default::default()).unwrap()[0].target,
+            Target::Nodes(aimed)
+        );
     }
 
     #[test]

@@ -3,6 +3,7 @@
 mod client_arguments;
 mod database;
 mod durations;
+mod faults;
 pub(crate) mod hints;
 pub(crate) mod layout;
 mod lists;
@@ -29,6 +30,7 @@ use tribunal_report::exit::Failure;
 use self::hints::syntax_hint;
 use self::layout::Choices;
 use self::variables::TemplateVars;
+use super::claims::OfferedFaults;
 use super::compose::{self, is_compose};
 use super::error::{ConfigError, Source, Text, wrong};
 use super::events::EventSettings;
@@ -85,6 +87,8 @@ pub struct Settings {
     pub(crate) remote_hosts: Vec<RemoteHost>,
     /// The faults that it claims to survive, in addition to those of processes and links.
     pub survives: Vec<&'static Family>,
+    /// All faults that the subject has. This and `survives` are empty until [`offer_faults`](Self::offer_faults).
+    pub(crate) faults: OfferedFaults,
     /// The names of the ports of all groups.
     pub(crate) ports: Vec<String>,
     /// The workloads whose operations the client understands. The first is the default.
@@ -219,7 +223,8 @@ impl Settings {
             date: tables.date()?,
             parameters: tables.parameter_texts(),
             given: BTreeMap::new(),
-            survives: tables.survives()?,
+            survives: Vec::new(),
+            faults: OfferedFaults::default(),
             ports,
             workloads: tables.workloads()?,
             pace: tables.pace()?,
@@ -301,8 +306,15 @@ impl Settings {
     }
 
     /// Returns the faults that the file wants at given times.
-    pub fn schedule(&self) -> Result<Vec<ScheduledRound>, String> {
-        let rounds = self.tables.schedule.iter().map(|table| table.round(self));
+    pub(crate) fn schedule(
+        &self,
+        faults: &mut OfferedFaults,
+    ) -> Result<Vec<ScheduledRound>, String> {
+        let rounds = self
+            .tables
+            .schedule
+            .iter()
+            .map(|table| table.round(self, faults));
         let rounds: Result<_, ConfigError> = rounds.collect();
         rounds.map_err(|error| self.located(error))
     }
@@ -535,7 +547,6 @@ workloads = ["register"]
         let added = [
             "[stop]\nsignal = \"USR9\"",
             "[parameters]\nhost = \"here\"",
-            "[faults]\nsurvives = [\"kill\"]",
             "[faults]\nlast_ms = [500, 100]",
         ];
         let replaced = replaced.map(|(part, other)| GOOD.replace(part, other));
@@ -554,7 +565,6 @@ workloads = ["register"]
         x/a.toml, line 10: client.workloads is empty; list at least one workload
         x/a.toml, line 12: unknown signal `USR9`; expected one of: TERM, INT, QUIT, HUP, KILL
         x/a.toml, line 12: `host` is a built-in placeholder; choose another name for the parameter
-        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption, reset, sync-error
         x/a.toml, line 12: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
         x/a.toml, line 1: `nodes` must be between 1 and 16
         x/a.toml, line 1: unknown network `radio`; expected one of: loopback, namespaces

@@ -1,10 +1,10 @@
 //! Turns the tables `[[schedule]]` into rounds of faults.
 
-use tribunal_engine::plan::nemesis::{Family, ScheduledRound, Selection, Target};
+use tribunal_engine::plan::nemesis::{Family, ScheduledRound, Target};
 use tribunal_engine::util::quantity;
 
 use super::Settings;
-use crate::config::claims::register_named;
+use crate::config::claims::OfferedFaults;
 use crate::config::error::{ConfigError, Text, ensure, wrong};
 use crate::config::limits::DURATION_MS_MAX;
 use crate::config::spanned::Spanned;
@@ -15,13 +15,14 @@ const LEADER: &str = "leader";
 
 impl ScheduleTable {
     /// Returns the round that this entry describes.
-    pub(crate) fn round(&self, settings: &Settings) -> Result<ScheduledRound, ConfigError> {
-        register_named(self.fault.get_ref()).map_err(|why| wrong(&self.fault, why))?;
-        let selection: Selection = self
-            .fault
-            .get_ref()
-            .parse()
-            .map_err(|error| wrong(&self.fault, format!("{error}")))?;
+    pub(crate) fn round(
+        &self,
+        settings: &Settings,
+        faults: &mut OfferedFaults,
+    ) -> Result<ScheduledRound, ConfigError> {
+        let selection = faults
+            .select(self.fault.get_ref())
+            .map_err(|why| wrong(&self.fault, why))?;
         let [family] = selection.families()[..] else {
             let why =
                 "`fault` must name exactly one fault; use a separate [[schedule]] table for each";

@@ -1,6 +1,6 @@
 //! Finds mistakes in the tables of a subject file that their types allow.
 
-use tribunal_engine::plan::nemesis::{MEMBERSHIP, add_membership_family};
+use tribunal_engine::plan::nemesis::MEMBERSHIP;
 use tribunal_engine::plan::workload::{Entry, System};
 
 use super::Tables;
@@ -92,7 +92,7 @@ impl Tables {
         Ok(())
     }
 
-    /// Finds mistakes in `[faults]`, `[membership]` and `[bootstrap]`, and registers the faults that they add.
+    /// Finds mistakes in `[faults]`, `[membership]` and `[bootstrap]`.
     fn check_faults(&self) -> Result<(), ConfigError> {
         if let Some(table) = &self.bootstrap {
             check_timeout(&table.timeout_ms)?;
@@ -111,9 +111,11 @@ impl Tables {
                 .actions()
                 .flat_map(|it| &it.1.get_ref().command)
                 .try_for_each(check_command)?;
-            add_membership_family();
         }
-        self.faults.register()
+        self.faults
+            .own
+            .iter()
+            .try_for_each(|(name, fault)| fault.check(name))
     }
 
     /// Returns false if the file shows that no workload has an operation.

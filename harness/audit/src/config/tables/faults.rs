@@ -13,9 +13,8 @@ use std::num::NonZeroU32;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
-use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, STOP, Timers, UPGRADE, add_family};
+use tribunal_engine::plan::nemesis::{FAMILIES, SELECTIONS, ServerFaults, Targets, Timers};
 
-use crate::config::claims::names_on_request;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 use crate::config::spanned::Spanned;
 
@@ -49,8 +48,8 @@ pub(crate) struct FaultsTable {
     pub(crate) timers_ms: Vec<NonZeroU32>,
     /// The largest value in a search; 0 for numbers only. Default: measured.
     pub(crate) value_bytes_max: Option<u64>,
-    /// Faults to add to `--faults all`: `disk`, `clock`, `full-disk`, `wipe`, `reset`, `sync-error` or `corruption`.
-    #[cfg_attr(test, schemars(schema_with = "crate::config::schema::optional_faults"))]
+    /// Faults to add to `--faults all`:
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
     pub(crate) survives: Vec<Text>,
     /// The user's own faults, by their names.
     #[cfg_attr(test, schemars(skip))]
@@ -145,7 +144,7 @@ pub(crate) struct BootstrapTable {
 }
 
 /// Which nodes a fault hits by default.
-const DEFAULT_TARGETS: [&str; 2] = ["one", "primaries"];
+const DEFAULT_TARGETS: [Targets; 2] = [Targets::One, Targets::Leaders];
 
 /// The default of `recovery_ms`. TCP and gRPC back off for up to two minutes.
 const RECOVERY_MS: u64 = 150_000;
@@ -179,18 +178,10 @@ impl FaultsTable {
         Some(&self.own.iter().find(|it| it.0.get_ref() == name)?.1)
     }
 
-    /// Registers the user's faults, and checks the names in `needs_operator`.
-    pub(crate) fn register(&self) -> Result<(), ConfigError> {
-        for (name, fault) in &self.own {
-            fault.register(name)?;
-        }
-
-        let built_in = FAMILIES
-            .iter()
-            .map(|it| it.name)
-            .chain(names_on_request())
-            .chain([STOP, UPGRADE]);
-        let mut known: Vec<&str> = built_in.collect();
+    /// Checks the names in `needs_operator`.
+    pub(crate) fn check_needs_operator(&self, built_in: ServerFaults) -> Result<(), ConfigError> {
+        let mut known = Vec::from_iter(FAMILIES.iter().map(|it| it.name));
+        known.extend(built_in.families().map(|it| it.name));
         known.extend(self.own.iter().map(|it| it.0.get_ref().as_str()));
         for name in &self.needs_operator {
             let why = format!(
@@ -204,8 +195,8 @@ impl FaultsTable {
 }
 
 impl OwnFaultTable {
-    /// Registers the fault, so that `--faults` accepts its name.
-    fn register(&self, name: &Text) -> Result<(), ConfigError> {
+    /// Checks the name and the targets.
+    pub(super) fn check(&self, name: &Text) -> Result<(), ConfigError> {
         let families = FAMILIES.iter().map(|family| family.name);
         let mut taken = families.chain(SELECTIONS.iter().map(|(name, _)| *name));
         let why = format!("`{name}` is a built-in fault; choose another name");
@@ -214,18 +205,20 @@ impl OwnFaultTable {
         let why = format!("invalid fault name `{name}`; use only letters, digits, `-` and `_`");
         ensure(name.get_ref().chars().all(is_plain), name, why)?;
 
-        let targets: Vec<&str> = match &*self.nodes {
-            [] => DEFAULT_TARGETS.to_vec(),
-            nodes => nodes.iter().map(|text| text.get_ref().as_str()).collect(),
+        self.targets().map(drop)
+    }
+
+    pub(crate) fn targets(&self) -> Result<Vec<Targets>, ConfigError> {
+        if self.nodes.is_empty() {
+            return Ok(DEFAULT_TARGETS.to_vec());
+        }
+
+        let named = |name: &Text| {
+            let known = Targets::ALL.map(Targets::name).join(", ");
+            let why = format!("unknown target `{name}`; expected one of: {known}");
+            Targets::named(name.get_ref()).ok_or_else(|| wrong(name, why))
         };
-        add_family(name.get_ref(), &targets).map_err(|unknown| {
-            let mut nodes = self.nodes.iter();
-            let place = nodes.find(|text| *text.get_ref() == unknown);
-            let why = format!(
-                "unknown target `{unknown}`; expected one of: one, minority, majority, all, primaries"
-            );
-            wrong(place.unwrap_or(name), why)
-        })
+        self.nodes.iter().map(named).collect()
     }
 }
 

@@ -29,7 +29,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::judge::evidence::Harmless;
 use tribunal_engine::plan::declarations::Declarations;
-use tribunal_engine::plan::nemesis::{Family, Pace};
+use tribunal_engine::plan::nemesis::Pace;
 use tribunal_engine::plan::workload::{Entry, System};
 use tribunal_histories::NodeId;
 
@@ -43,7 +43,6 @@ use self::output::OutputTable;
 use self::schedule::ScheduleTable;
 use self::test_template::{NO_CLIENTS, TemplateTable};
 use self::workload::WorkloadTable;
-use super::claims::optional_fault;
 use super::database::statements::SqlTable;
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::events::EventsTable;
@@ -458,14 +457,6 @@ impl Tables {
             return Ok(NetworkKind::default());
         };
         named("network", name, &kinds)
-    }
-
-    /// Returns the families of faults that the file claims to survive, of those that need such a claim.
-    pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, ConfigError> {
-        let names = self.faults.survives.iter();
-        let claimed =
-            names.map(|name| optional_fault(name.get_ref()).map_err(|why| wrong(name, why)));
-        claimed.collect()
     }
 
     /// Refuses the default workload if the built-in client cannot perform it. `--workload` may still choose another.

@@ -10,7 +10,6 @@ use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
 use tribunal_core::draw::{Domain, Draw};
-use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::run::disk::{FileId, Files, SECTOR};
 use tribunal_virtual_time::nodes::DiskCall;
 
@@ -18,6 +17,14 @@ use super::tree::{Tree, data_from, read};
 
 /// The weights of the places at which a file is truncated: in its last sector with data, in any, and at its start.
 const CUT_WEIGHTS: [u32; 3] = [3, 3, 1];
+
+/// The damage to a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CorruptionKind {
+    Sector,
+    BitFlip,
+    Truncate,
+}
 
 /// A change of a file's content. Offsets and lengths are in bytes.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

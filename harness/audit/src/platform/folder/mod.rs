@@ -30,6 +30,7 @@ use tribunal_virtual_time::nodes::{
 };
 
 use self::corruption::Corruption;
+pub(crate) use self::corruption::CorruptionKind;
 use self::mapped::{MappedFile, WHOLE};
 pub(crate) use self::orders::{DiskOrder, DiskReport};
 pub(crate) use self::tree::read;

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::judge::evidence::Evidence;
-use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::plan::nemesis::DiskLoss;
 use tribunal_engine::run::values::Step;
 
+use super::corruption::CorruptionKind;
 use super::corruption::DamagedFile;
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::FileExt;
 
-use tribunal_engine::plan::nemesis::CorruptionKind;
 use tribunal_engine::run::disk::BLOCK;
 
 use super::*;

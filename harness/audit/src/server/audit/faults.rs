@@ -1,14 +1,15 @@
 //! Chooses the faults of an audit: those of the options, of the file's schedule, or of an earlier run.
 
-use tribunal_engine::plan::nemesis::{Family, ScheduledRound, Selection};
+use tribunal_engine::plan::nemesis::{Catalog, Family, ScheduledRound, Selection};
 use tribunal_report::exit::Failure;
 
-use crate::config::claims::parse_faults;
+use crate::server::cluster::server_faults;
 use crate::server::earlier_faults::EarlierFaults;
 use crate::server::{Options, Settings};
 
 /// The faults of a run.
 pub(super) struct Faults {
+    pub(super) catalog: Catalog,
     pub(super) nemesis: Selection,
     /// The optional faults that the user has added to `all` or `swarm`.
     pub(super) added: Vec<&'static Family>,
@@ -21,8 +22,10 @@ pub(super) struct Faults {
 impl Options {
     /// Returns the faults that the user asked for, or else those of the file's schedule, if it has one.
     pub(super) fn faults(&self, settings: &Settings) -> Result<Faults, Failure> {
+        let mut offered = settings.faults.clone();
         if self.self_test || settings.running_database().is_some() {
             return Ok(Faults {
+                catalog: offered.catalog,
                 nemesis: Selection::None,
                 added: Vec::new(),
                 schedule: Vec::new(),
@@ -31,9 +34,12 @@ impl Options {
         }
         if let Some(run) = &self.schedule_from {
             let why = |why| Failure::usage(format!("--schedule-from: {why}"));
-            let earlier = EarlierFaults::of(run).map_err(why)?;
+            let earlier = EarlierFaults::of(run, server_faults()).map_err(why)?;
             return Ok(Faults {
-                nemesis: earlier.selection(settings.nodes).map_err(why)?,
+                nemesis: earlier
+                    .selection(&mut offered, settings.nodes)
+                    .map_err(why)?,
+                catalog: offered.catalog,
                 added: Vec::new(),
                 schedule: Vec::new(),
                 repeated: Some(earlier),
@@ -41,13 +47,14 @@ impl Options {
         }
 
         let schedule = if self.has_default_faults {
-            settings.schedule().map_err(Failure::usage)?
+            settings.schedule(&mut offered).map_err(Failure::usage)?
         } else {
             Vec::new()
         };
         let (nemesis, added) = match &*schedule {
             // The file may have faults of its own, so names are looked up when it has been read.
-            [] => parse_faults(&self.faults)
+            [] => offered
+                .parse_flag(&self.faults)
                 .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
             rounds => {
                 let families = rounds.iter().map(|round| round.family);
@@ -64,6 +71,7 @@ impl Options {
             ));
         }
         Ok(Faults {
+            catalog: offered.catalog,
             nemesis,
             added,
             schedule,

@@ -24,7 +24,7 @@ use tribunal_report::exit::Failure;
 
 use self::faults::Faults;
 pub use self::machine::Machine;
-use super::plan::register_restarts;
+use super::cluster::{add_applicable_faults, offer_faults};
 use super::{NetworkKind, Options, Settings};
 use crate::config::settings::layout::Choices;
 use crate::platform::image::load_images;
@@ -50,6 +50,7 @@ impl Audit {
     }
 
     fn with_settings(options: Options, mut settings: Settings) -> Result<Self, Failure> {
+        offer_faults(&mut settings).map_err(Failure::usage)?;
         if let Some(hosts) = settings.other_machines().filter(|_| options.virtual_time) {
             return Err(Failure::usage(format!(
                 "nodes on remote hosts ({hosts}) cannot run in virtual time; remove `--virtual-time`"
@@ -69,7 +70,7 @@ impl Audit {
             templates: options.template.clone(),
         };
         settings.prepare(choices, load_images)?;
-        register_restarts(&settings);
+        add_applicable_faults(&mut settings);
 
         Ok(Self {
             faults: options.faults(&settings)?,

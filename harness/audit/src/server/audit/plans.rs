@@ -65,6 +65,7 @@ impl Audit {
                 captures: self.options.pcap,
                 options,
                 rate_per_s,
+                catalog: faults.catalog.clone(),
                 nemesis: faults.nemesis.clone(),
                 added: faults.added.clone(),
                 schedule: faults.schedule.clone(),

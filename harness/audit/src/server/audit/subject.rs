@@ -8,10 +8,17 @@ use tribunal_report::exit::Failure;
 
 use super::Audit;
 use crate::config::database::running::write_subject;
+use crate::server::cluster::offer_faults;
 use crate::server::options::SUBJECT_EXTENSIONS;
 use crate::server::{Options, Settings, built_in, is_url};
 
 impl Options {
+    /// Reads the subject file, only to find its mistakes.
+    pub fn check_subject_file(&self) -> Result<(), Failure> {
+        let mut settings = Settings::read(&self.file, &self.set, &self.sources)?;
+        offer_faults(&mut settings).map_err(Failure::usage)
+    }
+
     /// Reads the subject, and sets its parameters. The files of a built-in server or a URL are written beside the run folders.
     pub(super) fn settings(&self) -> Result<Settings, Failure> {
         let (path, preset) = self.subject(&self.verdict.report.out.join("subjects"))?;

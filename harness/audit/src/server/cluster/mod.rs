@@ -30,6 +30,8 @@ use std::time::Instant;
 use self::clients::Clients;
 use self::context::RunContext;
 use self::faults::Faults;
+pub(super) use self::faults::{add_applicable_faults, offer_faults};
+pub use self::faults::{faults_on_request, server_faults};
 use self::nodes::Nodes;
 use self::recovery::Recovered;
 use self::sabotage::Sabotage;

@@ -166,7 +166,7 @@ impl Cluster {
         self.run.has_begun = true;
         self.run.setup_messages = self.run.network.traffic().between_nodes;
         if self.run.plan.time == Time::Virtual {
-            let begun = self.run.input.begin_test();
+            let begun = self.run.input.begin_test(super::server_faults());
             self.run.supervisor_result(begun);
             self.triggers = self
                 .run

@@ -6,10 +6,10 @@ use std::time::Duration;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::Invocation;
 use tribunal_engine::plan::nemesis::{
-    DiskLoss, Fault, Grudge, Members, Nemesis, NemesisContext, OwnFault, Progress, ServerFault,
+    DiskLoss, Fault, Grudge, Members, Nemesis, NemesisContext, Progress, ServerFault,
 };
 use tribunal_engine::run::system::{
-    Completion, Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, RunServerFault, SetClock,
+    Completion, Cut, Damage, Disturb, Kill, Pause, RunLog, RunServerFault, SetClock,
     SystemUnderTest,
 };
 use tribunal_engine::util::log;
@@ -219,10 +219,6 @@ impl SystemUnderTest for Cluster {
         Some(self)
     }
 
-    fn as_own(&mut self) -> Option<&mut dyn RunOwnFault> {
-        Some(self)
-    }
-
     fn as_server(&mut self) -> Option<&mut dyn RunServerFault> {
         Some(self)
     }
@@ -306,15 +302,5 @@ impl RunServerFault for Cluster {
 
     fn end(&mut self, fault: ServerFault) {
         self.faults.end(&mut self.run, &mut self.nodes, fault);
-    }
-}
-
-impl RunOwnFault for Cluster {
-    fn begin(&mut self, fault: OwnFault, nodes: &BTreeSet<NodeId>) {
-        RunServerFault::begin(self, ServerFault::User(fault), nodes);
-    }
-
-    fn end(&mut self, fault: OwnFault) {
-        RunServerFault::end(self, ServerFault::User(fault));
     }
 }

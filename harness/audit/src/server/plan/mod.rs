@@ -17,14 +17,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::process::Signal;
 use tribunal_checkers::Limits;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::nemesis::{
-    Capability, Family, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection,
-    ServerFault, UPGRADE, add_stop_family, add_upgrade_family,
+    Capability, Catalog, Family, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
 use tribunal_engine::plan::workload;
 use tribunal_histories::NodeId;
@@ -70,6 +68,8 @@ pub struct Plan {
     pub options: workload::Options,
     /// Operations per second. `options` has this rate rounded up.
     pub rate_per_s: f64,
+    /// The faults that the subject has, and those of them that the runs inject.
+    pub catalog: Catalog,
     pub nemesis: Selection,
     /// The optional faults that the user has added to `all` or `swarm`.
     pub added: Vec<&'static Family>,
@@ -106,22 +106,6 @@ pub struct Plan {
     pub test: Option<&'static Host>,
 }
 
-/// Adds the faults `stop` and `upgrade` where they apply, unless the file has faults of its own with these names.
-pub(super) fn register_restarts(settings: &Settings) {
-    let is_free = |name| settings.tables.faults.own_named(name).is_none();
-    let nodes = || NodeId::all(settings.exposed_nodes());
-
-    let is_graceful = |node| settings.group_of(node).stop_signal != Some(Signal::KILL);
-    if is_free(STOP) && nodes().any(is_graceful) {
-        add_stop_family();
-    }
-
-    let upgraded: Vec<_> = nodes().filter(|node| settings.has_upgrade(*node)).collect();
-    if is_free(UPGRADE) && !upgraded.is_empty() {
-        add_upgrade_family(upgraded);
-    }
-}
-
 impl Plan {
     /// Returns the kinds of faults that can be injected.
     pub(crate) fn capabilities(&self) -> BTreeSet<Capability> {
@@ -135,16 +119,24 @@ impl Plan {
         })
     }
 
+    /// Returns the families that runs may have.
+    pub(crate) fn possible_faults(&self) -> Vec<&'static Family> {
+        self.nemesis.possible(&self.catalog, &self.capabilities())
+    }
+
     /// Checks that the selected faults can be injected.
     pub fn check_faults(&self) -> Result<(), String> {
         self.nemesis(0).map_err(|error| error.to_string())?;
 
-        let families = self.nemesis.possible(&self.capabilities());
-        let has_resets = families.iter().any(|it| it.has(ServerFault::Reset));
+        let mut specs = self.possible_faults().into_iter().filter_map(Family::spec);
+        let reset = specs.find(|it| it.resets_connections);
         let has_proxies =
             self.network == NetworkKind::Loopback && self.settings.remote_hosts.is_empty();
-        if has_resets && self.time != Time::Virtual && !has_proxies {
-            return Err("in real time, the fault `reset` needs local nodes on the loopback network; use virtual time, or choose other faults".to_owned());
+        if let Some(reset) = reset.filter(|_| self.time != Time::Virtual && !has_proxies) {
+            return Err(format!(
+                "in real time, the fault `{}` needs local nodes on the loopback network; use virtual time, or choose other faults",
+                reset.name
+            ));
         }
         Ok(())
     }
@@ -159,9 +151,9 @@ impl Plan {
             return Nemesis::scheduled(&self.schedule, powers, seed);
         }
 
-        let mut nemesis = self
-            .nemesis
-            .nemesis_in_real_time(powers, self.fault_time(), seed)?;
+        let mut nemesis =
+            self.nemesis
+                .nemesis_in_real_time(&self.catalog, powers, self.fault_time(), seed)?;
         if self.profile(seed).has_overlap && self.search.uses(Technique::Overlap) {
             nemesis = Nemesis::default();
         }

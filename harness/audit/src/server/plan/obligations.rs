@@ -8,7 +8,7 @@ use tribunal_checkers::CheckerEntry;
 use tribunal_checkers::properties::property;
 use tribunal_engine::judge::obligation::{Need, Obligation};
 use tribunal_engine::judge::{AVAILABILITY, CLUSTER_PROPERTIES};
-use tribunal_engine::plan::nemesis::{Capability, Family, Selection, ServerFault};
+use tribunal_engine::plan::nemesis::{Capability, Family, Rounds, Selection};
 use tribunal_engine::plan::workload::large_values::SIZES;
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -232,8 +232,11 @@ impl Plan {
         }
 
         let is_named = matches!(self.nemesis, Selection::Families(_));
-        for family in self.nemesis.possible(&capabilities) {
-            if family.has(ServerFault::Upgrade) {
+        for family in self.possible_faults() {
+            if family
+                .spec()
+                .is_some_and(|it| matches!(it.rounds, Rounds::Rolling))
+            {
                 // A schedule names the nodes to upgrade.
                 let is_drawn = self.schedule.is_empty() && self.repeated.is_none();
                 let need = if is_named && is_drawn {

@@ -4,6 +4,7 @@
 //! and then each largest minority, of the nodes that run the same program. Of more than seven, only neighbours go together.
 
 use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::plan::nemesis::Targets;
 use tribunal_engine::plan::nemesis::{Capability, Family};
 use tribunal_engine::recovery::{Method, OutagePlan};
 use tribunal_histories::NodeSet;
@@ -32,7 +33,7 @@ impl Plan {
     }
 
     fn selected_method(&self, among: &[Method]) -> Option<(Method, usize)> {
-        let families = self.nemesis.possible(&self.capabilities());
+        let families = self.possible_faults();
         let needs_operator = &self.settings.tables.faults.needs_operator;
         let mut methods = among.iter().copied().filter(|it| {
             needs_operator
@@ -50,7 +51,7 @@ impl Plan {
                 .filter(has_method)
                 .flat_map(|it| it.variants);
             let sizes = variants.map(|it| {
-                if ["one", "primaries"].contains(&it.name) {
+                if matches!(it.targets, Some(Targets::One | Targets::Leaders)) {
                     1
                 } else {
                     usize::MAX

@@ -143,7 +143,10 @@ impl Plan {
     }
 
     pub(crate) fn allowed_faults(&self, seed: u64) -> Option<AllowedFaults> {
-        let mut families = self.nemesis.chosen(&self.capabilities(), seed).ok()?;
+        let mut families = self
+            .nemesis
+            .chosen(&self.catalog, &self.capabilities(), seed)
+            .ok()?;
         families.retain(|(family, _)| !needs_recovery(family));
         let noticeable_us = self.settings.pace.fault_us.1;
         let nodes = self.settings.exposed_nodes().max(1);

@@ -257,6 +257,7 @@ impl Options {
     /// Returns what kept failures need to know about this audit.
     fn subject_file(&self, plan: &Plan, clock: &Clock, invocation: &Invocation) -> SubjectFile {
         let mut layout = plan.settings.layout();
+        layout.faults = super::server_faults();
         let threads = plan.describe().setup.map_or(0, |it| it.threads);
         layout.commands = threads.saturating_sub(plan.options.concurrency);
         if plan.settings.load_without_clients(plan.workload).is_some() {

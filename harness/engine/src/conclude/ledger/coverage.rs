@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_histories::NodeId;
 
 use crate::judge::obligation::{Cause, Need, Obligation, Row};
-use crate::plan::nemesis::{Family, all_families};
+use crate::plan::nemesis::Family;
 use crate::run::coverage::{Coverage, Demands, DescribeNode, Silence, TRIES, WRITING_TRANSACTION};
 
 /// Returns the rows of a workload, most important first. `planned` may add nodes, operations and faults.
@@ -154,11 +154,7 @@ fn of_faults(covered: &Coverage, demands: &Demands, planned: &[(Obligation, Need
     let mut rows = Vec::from_iter(named.map(|it| injected(it.name, Some(it), Need::Required)));
     for (obligation, need) in planned {
         if let Obligation::Fault { name } = obligation {
-            rows.push(injected(
-                name,
-                all_families().find(|it| it.name == name),
-                *need,
-            ));
+            rows.push(injected(name, demands.catalog.find(name), *need));
         }
     }
 

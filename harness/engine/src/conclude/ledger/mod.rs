@@ -14,7 +14,7 @@ use tribunal_checkers::Answer;
 use crate::investigate::regression::{Standing, State};
 use crate::judge::evidence::{Effect, Evidence, Harmless, Limit, Omission, Symptom};
 use crate::judge::obligation::{Cause, Need, Obligation, Row};
-use crate::plan::nemesis::{Capability, STOP, without_effect};
+use crate::plan::nemesis::{Capability, STOP};
 use crate::run::coverage::Coverage;
 use crate::search::sweep::Finish;
 use crate::search::totals::Totals;
@@ -174,7 +174,10 @@ fn of_any_fault(count: u64, evidence: &Evidence) -> Row {
 
 /// Gives the rows that lack a fault their cause, if the fault knows why it had no effect.
 fn explain_idle_faults(rows: &mut [Row], subjects: &[Description], evidence: &Evidence) {
-    let idle = without_effect(&evidence.effects).map(|(family, why)| (family, why.to_owned()));
+    let faults = subjects.first().map_or_default(|it| it.server_faults);
+    let idle = faults
+        .without_effect(&evidence.effects)
+        .map(|(family, why)| (family, why.to_owned()));
     for (family, why) in idle.chain(subjects.iter().flat_map(Description::impossible_faults)) {
         let is_about_it = |row: &&mut Row| match &row.obligation {
             Obligation::Fault { name } => name == family || name.split(':').next() == Some(family),

@@ -17,7 +17,7 @@ use crate::conclude::{Conclusion, Expectations};
 use crate::investigate::regression::Standing;
 use crate::judge::evidence::Evidence;
 use crate::judge::obligation::{Row, Unmet};
-use crate::plan::nemesis::{FamilyOutline, enable_family};
+use crate::plan::nemesis::{Catalog, FamilyOutline, ServerFaults};
 use crate::run::coverage::Topic;
 use crate::search::sweep::Finish;
 use crate::search::totals::Totals;
@@ -58,9 +58,12 @@ impl Expected {
 impl Subtotal {
     pub fn of(subjects: &[&dyn Subject], results: &Results) -> Self {
         let standings = results.standings.iter();
+        let catalog = subjects
+            .first()
+            .map_or_default(|it| it.describe().demands.catalog);
         Self {
             subjects: Vec::from_iter(subjects.iter().map(|it| Outline::of(it.describe()))),
-            added_families: FamilyOutline::of_added(),
+            added_families: catalog.added().map(FamilyOutline::of).collect(),
             counted: Counted::of(results.conclusion.totals.clone()),
             kept: Vec::from_iter(standings.map(|it| (it.clone(), it.evidence.clone()))),
             expected: results.expected.clone(),
@@ -79,7 +82,7 @@ impl Subtotal {
     }
 
     /// Draws the conclusion of one test with the runs of all these parts.
-    pub fn conclude(parts: Vec<Self>) -> Conclusion {
+    pub fn conclude(parts: Vec<Self>, faults: ServerFaults) -> Conclusion {
         let runs = parts.iter().map(|it| it.expected.runs).sum();
         let has_swept = parts.iter().any(|it| it.has_swept);
         let finish = if parts.iter().any(|it| it.is_out_of_time) {
@@ -87,11 +90,11 @@ impl Subtotal {
         } else {
             Finish::Complete
         };
-        let mut accepted = Vec::new();
+        let (mut accepted, mut catalog) = (Vec::new(), Catalog::default());
         if let Some(first) = parts.first() {
             accepted.clone_from(&first.expected.accepted);
             for family in first.added_families.iter().cloned() {
-                enable_family(family.into_family());
+                catalog.add(family.into_family());
             }
         }
 
@@ -109,7 +112,11 @@ impl Subtotal {
             }
         }
 
-        let subjects = Vec::from_iter(subjects.into_iter().map(Outline::into_subject));
+        let subjects = Vec::from_iter(
+            subjects
+                .into_iter()
+                .map(|it| it.into_subject(&catalog, faults)),
+        );
         let expected = Expectations {
             runs,
             rows: &rows,

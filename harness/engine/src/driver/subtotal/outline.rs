@@ -7,7 +7,7 @@ use crate::judge::Outcomes;
 use crate::judge::evidence::Limit;
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
-use crate::plan::nemesis::FamilyOutline;
+use crate::plan::nemesis::{Catalog, FamilyOutline, ServerFaults};
 use crate::plan::workload::{Entry, System, USUAL};
 use crate::run::coverage::Demands;
 use crate::subject::{Description, DisabledFaults, Observed, Repeat, Sampling, Subject};
@@ -73,8 +73,9 @@ impl Outline {
         }
     }
 
-    pub(super) fn into_subject(self) -> Absent {
+    pub(super) fn into_subject(self, catalog: &Catalog, server_faults: ServerFaults) -> Absent {
         Absent(Description {
+            server_faults,
             sampling: self.sampling,
             omissions: self.omissions,
             obligations: self.obligations,
@@ -87,7 +88,7 @@ impl Outline {
             rare_probes: self.rare_probes.leak(),
             requires_coverage: self.requires_coverage,
             can_warm_up: self.can_warm_up,
-            ..Description::new(self.name, self.demands.into_demands())
+            ..Description::new(self.name, self.demands.into_demands(catalog.clone()))
         })
     }
 }
@@ -112,7 +113,7 @@ impl DemandsOutline {
         }
     }
 
-    fn into_demands(self) -> Demands {
+    fn into_demands(self, catalog: Catalog) -> Demands {
         let workload = Entry {
             name: self.workload,
             model: self.model,
@@ -129,6 +130,7 @@ impl DemandsOutline {
 
         Demands {
             workload: Box::leak(Box::new(workload)),
+            catalog,
             families: Vec::from_iter(self.families.into_iter().map(FamilyOutline::into_family)),
             clients_stay: self.clients_stay,
             may_refuse: self.may_refuse,

@@ -30,6 +30,9 @@ fn kinds(fault: &Fault) -> Vec<&'static str> {
     if fault.is_end() {
         return Vec::new();
     }
+
+    // Without its traits, a fault would include no weaker one, and a known failure could be taken for a new one.
+    assert!(fault.is_resolved());
     let kind = fault.kind();
     [&[kind.cause], kind.includes].concat()
 }
@@ -63,7 +66,8 @@ pub struct Injected<'a>(Vec<(Vec<&'static str>, Option<&'a str>)>);
 impl<'a> Injected<'a> {
     fn new(faults: impl Iterator<Item = Fault>, layout: &'a Layout) -> Self {
         let mut hits = Vec::new();
-        for fault in faults.filter(|it| !it.is_end()) {
+        for mut fault in faults.filter(|it| !it.is_end()) {
+            layout.faults.resolve(&mut fault);
             let kinds = kinds(&fault);
             match fault.nodes() {
                 Some(nodes) if !nodes.is_empty() => {
@@ -256,7 +260,11 @@ impl Needs {
             return true;
         }
         let Repeat::Script(scripted) = subject.repeat() else {
-            return Injected::of_history(&run.history, &Layout::default()).times(self) > 0;
+            let layout = Layout {
+                faults: subject.describe().server_faults,
+                ..Layout::default()
+            };
+            return Injected::of_history(&run.history, &layout).times(self) > 0;
         };
         let Some(script) = script.cloned().or_else(|| scripted.script(run)) else {
             return false;

@@ -11,6 +11,7 @@ use self::Shape::{Ending, Sample};
 use super::cuts::{AFTERMATH_US, renamings, weight};
 use super::{Failing, Shrinker};
 use crate::plan::affinity::Affinity;
+use crate::plan::nemesis::Fault;
 use crate::plan::script::parts::Part;
 use crate::plan::stream::Stream;
 use crate::util::log::SHRINKER;
@@ -144,7 +145,7 @@ fn ending(
 
 /// Returns the last fault and some others in their order, moved to the start.
 fn sample(faults: &[Part], count: usize, draw: &mut Draw) -> Vec<Part> {
-    let is_partition = |part: &Part| part.fault_kind() == Some("partition");
+    let is_partition = |part: &Part| matches!(part, Part::Fault(events, _) if matches!(events[0].2, Fault::Partition(_)));
     let length_us = |part: &Part| part.end_us() - part.at_us();
     let partitions = faults.iter().filter(|it| is_partition(it));
     let longest_us = partitions.map(length_us).max().unwrap_or_default();

@@ -9,7 +9,7 @@ pub(super) const ONE_NODE: [(Shape, u32); 1] = [(Shape::One, FAMILY_WEIGHT)];
 
 /// A group of faults with a similar effect. It keeps its share of a run, however many families belong to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
     Partition,
     Pause,
     /// Kills, power failures and graceful stops.
@@ -37,7 +37,7 @@ pub(super) enum Action {
     /// Any other family that can hit given nodes.
     Aimed(Shape),
     /// A variant that picks its nodes itself.
-    Variant(&'static Variant),
+    Variant(Variant),
     /// The trigger itself holds a thread or a connection.
     Hold,
 }
@@ -53,11 +53,6 @@ pub(super) struct Actions<'a> {
 }
 
 impl Actions<'_> {
-    /// Returns `one` for `kill:one`, and `None` if the family was selected as a whole.
-    pub(super) fn selected_variant(&self) -> Option<&'static str> {
-        Some(self.family.name.split_once(':')?.1)
-    }
-
     pub(super) fn add(&mut self, kind: Kind, action: Action, weight: u32) {
         self.list.push((kind, action, weight));
     }
@@ -77,7 +72,7 @@ impl Actions<'_> {
     pub(super) fn add_variants(&mut self, kind: Kind) {
         let weight = FAMILY_WEIGHT.div_ceil(self.variants.len() as u32);
         for variant in self.variants {
-            self.add(kind, Action::Variant(variant), weight);
+            self.add(kind, Action::Variant(**variant), weight);
         }
     }
 }

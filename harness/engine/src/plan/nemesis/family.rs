@@ -6,13 +6,17 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
 use super::context::NemesisContext;
-use super::fault::{Capability, Fault, ServerFault};
+use super::fault::{Capability, DiskLoss, Fault, ServerFault};
+use super::faults::{disk, server};
 use super::members::{Members, WithoutSpares};
 use super::own_fault::OwnFault;
+use super::spec::FaultSpec;
+use super::targets::Targets;
 
 /// A family of similar faults.
 #[derive(Clone, Copy, Debug)]
 pub struct Family {
+    pub kind: FamilyKind,
     /// Its name on the command line.
     pub name: &'static str,
     /// What it does, and which bugs it finds. `tribunal list faults` prints this.
@@ -25,6 +29,24 @@ pub struct Family {
     pub variants: &'static [Variant],
 }
 
+/// The identity of a family, which its single variants share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FamilyKind {
+    Clock,
+    Disk,
+    FullDisk,
+    Kill,
+    Late,
+    Packet,
+    Partition,
+    Pause,
+    Wipe,
+    Membership,
+    /// A built-in family of servers, with its first fault.
+    Server(&'static FaultSpec),
+    User(OwnFault),
+}
+
 /// A way to plan a round.
 #[derive(Clone, Copy, Debug)]
 pub struct Variant {
@@ -32,6 +54,8 @@ pub struct Variant {
     pub name: &'static str,
     /// What happens, for people.
     pub about: &'static str,
+    /// The nodes that it hits or cuts off, if they are one of the usual sets.
+    pub targets: Option<Targets>,
     pub(super) plan: PlanRound,
 }
 
@@ -40,8 +64,12 @@ pub struct Variant {
 pub(super) enum PlanRound {
     /// By faults that runtimes know.
     Known(fn(&mut RoundContext<'_>) -> Plan),
-    /// By a fault of the user's own, at the nodes that the target picks.
-    User(OwnFault, PickNodes),
+    /// By a power failure with this loss.
+    PowerFailure(DiskLoss),
+    /// By a fault of servers at the picked nodes.
+    Server(ServerFault, PickNodes),
+    /// By a partition at whose end this fault resets the connections.
+    BeforeHeal(ServerFault),
     /// By changes of members.
     Members(fn(&mut RoundContext<'_>) -> Plan),
     /// By this fault at one of these nodes.
@@ -50,8 +78,44 @@ pub(super) enum PlanRound {
 
 impl Family {
     /// Returns its name without that of a selected variant.
-    pub(crate) fn base_name(&self) -> &'static str {
+    pub fn base_name(&self) -> &'static str {
         self.name.split_once(':').map_or(self.name, |it| it.0)
+    }
+
+    /// Returns false for a single variant, such as `kill:one`.
+    pub fn is_whole(&self) -> bool {
+        !self.name.contains(':')
+    }
+
+    /// Returns `one` for `kill:one`, and `None` for a whole family.
+    pub fn selected_variant(&self) -> Option<&'static Variant> {
+        self.variants.first().filter(|_| !self.is_whole())
+    }
+
+    /// Returns the targets of a single variant.
+    pub fn selected_targets(&self) -> Option<Targets> {
+        self.selected_variant()?.targets
+    }
+
+    /// Returns each variant as a family of its own.
+    pub fn single_variants(&'static self) -> impl Iterator<Item = &'static Self> {
+        self.variants.iter().map(|variant| {
+            let strikes = variant.server_fault().map(|it| &*vec![it.name()].leak());
+            &*Box::leak(Box::new(Self {
+                name: format!("{}:{}", self.name, variant.name).leak(),
+                strikes: strikes.unwrap_or(self.strikes),
+                variants: std::slice::from_ref(variant),
+                ..*self
+            }))
+        })
+    }
+
+    /// Returns the description of a built-in family of servers.
+    pub fn spec(&self) -> Option<&'static FaultSpec> {
+        match self.kind {
+            FamilyKind::Server(spec) => Some(spec),
+            _ => None,
+        }
     }
 
     /// Says why it can hit none of so many nodes, if all its variants need a minority and there is none.
@@ -65,13 +129,8 @@ impl Family {
             ));
         }
 
-        // `partition:majority` is named after the side that remains.
-        let variant = if self.is_cut() {
-            "majority"
-        } else {
-            "minority"
-        };
-        let needs_minority = matches!(self.variants, [only] if only.name == variant);
+        let needs_minority =
+            matches!(self.variants, [only] if only.targets == Some(Targets::Minority));
         (needs_minority && nodes < NODES_MIN).then(|| {
             format!("`{}` hit no node, because a minority of {nodes} is empty: use at least {NODES_MIN} nodes, or another fault", self.name)
         })
@@ -79,46 +138,80 @@ impl Family {
 
     /// Returns whether it cuts links.
     pub(super) fn is_cut(&self) -> bool {
-        self.strikes == ["partition"]
+        self.kind == FamilyKind::Partition
     }
 
     /// Returns whether some of its variants are power failures.
     pub fn has_power_failures(&self) -> bool {
-        self.needs.contains(&Capability::Disk)
-            && self.needs.contains(&Capability::Kill)
-            && self.variants.iter().any(|variant| variant.name != "slow")
+        self.variants.iter().any(|it| it.loss().is_some())
     }
 
     /// Returns whether it keeps nodes away from the others for a while.
     pub(super) fn takes_nodes_away(&self) -> bool {
-        let away = ["partition", "pause", "full disk"];
-        self.needs.contains(&Capability::Kill)
-            || self.strikes.iter().any(|kind| away.contains(kind))
+        use FamilyKind::{FullDisk, Partition, Pause};
+
+        self.needs.contains(&Capability::Kill) || matches!(self.kind, Partition | Pause | FullDisk)
     }
 
     /// Returns whether the user's programs carry out its faults.
     pub fn is_user_defined(&self) -> bool {
-        self.variants
-            .iter()
-            .any(|it| matches!(it.plan, PlanRound::User(..)))
+        matches!(self.kind, FamilyKind::User(_))
     }
 
     /// Returns whether it is the built-in fault `membership`, or one of its variants.
     pub fn changes_members(&self) -> bool {
-        self.variants
-            .iter()
-            .any(|it| matches!(it.plan, PlanRound::Members(_)))
+        self.kind == FamilyKind::Membership
     }
 }
 
 impl Variant {
+    pub(super) const fn of(name: &'static str, about: &'static str, plan: PlanRound) -> Self {
+        Self {
+            name,
+            about,
+            targets: None,
+            plan,
+        }
+    }
+
     pub(super) const fn new(
         name: &'static str,
         about: &'static str,
         plan: fn(&mut RoundContext<'_>) -> Plan,
     ) -> Self {
-        let plan = PlanRound::Known(plan);
-        Self { name, about, plan }
+        Self::of(name, about, PlanRound::Known(plan))
+    }
+
+    /// Makes a variant that is named after its targets.
+    pub(super) const fn on(targets: Targets, plan: fn(&mut RoundContext<'_>) -> Plan) -> Self {
+        Self::new(targets.name(), targets.about(), plan).hitting(targets)
+    }
+
+    pub(super) const fn hitting(mut self, targets: Targets) -> Self {
+        self.targets = Some(targets);
+        self
+    }
+
+    pub(super) fn is_for_leaders(&self) -> bool {
+        self.targets == Some(Targets::Leaders)
+    }
+
+    /// Returns what the disks lose, if its rounds are power failures.
+    pub(super) fn loss(&self) -> Option<DiskLoss> {
+        match self.plan {
+            PlanRound::PowerFailure(loss) => Some(loss),
+            _ => None,
+        }
+    }
+
+    /// Returns the fault of servers that its rounds inject.
+    pub(super) fn server_fault(&self) -> Option<ServerFault> {
+        match self.plan {
+            PlanRound::Server(fault, _)
+            | PlanRound::BeforeHeal(fault)
+            | PlanRound::Rolling(fault, _) => Some(fault),
+            PlanRound::Known(_) | PlanRound::PowerFailure(_) | PlanRound::Members(_) => None,
+        }
     }
 
     /// Plans a round. Its minorities and majorities are those of the current members.
@@ -143,20 +236,17 @@ impl Variant {
     fn plan_for_all(&self, round: &mut RoundContext<'_>) -> Plan {
         match self.plan {
             PlanRound::Known(plan) | PlanRound::Members(plan) => plan(round),
+            PlanRound::PowerFailure(loss) => disk::power_failure(round, loss),
+            PlanRound::Server(fault, pick) => {
+                let nodes = pick(round);
+                server::round_at(round, fault, nodes)
+            }
+            PlanRound::BeforeHeal(reset) => server::reset_before_heal(round, reset),
             PlanRound::Rolling(fault, nodes) => {
                 let nodes = BTreeSet::from([*round.draw.pick(nodes)]);
-                round.lasting(fault.at(nodes), Fault::ServerEnd(fault))
+                server::round_at(round, fault, nodes)
             }
-            PlanRound::User(fault, target) => round.at_servers(ServerFault::User(fault), target),
         }
-    }
-
-    /// Makes a variant that hits certain nodes, which `name` and `about` describe.
-    pub(super) const fn on(
-        (name, about): (&'static str, &'static str),
-        plan: fn(&mut RoundContext<'_>) -> Plan,
-    ) -> Self {
-        Self::new(name, about, plan)
     }
 }
 
@@ -198,12 +288,6 @@ impl RoundContext<'_> {
     /// Draws a rate between two limits, per million.
     pub(super) fn ppm(&mut self, lowest: u32, highest: u32) -> u32 {
         lowest + self.draw.index((highest - lowest) as usize) as u32
-    }
-
-    /// Plans a fault of servers at the picked nodes, and its end.
-    pub(super) fn at_servers(&mut self, fault: ServerFault, target: PickNodes) -> Plan {
-        let nodes = target(self);
-        self.lasting(fault.at(nodes), Fault::ServerEnd(fault))
     }
 
     /// Plans a fault that lasts for the duration of the round, and then its end.

@@ -8,6 +8,7 @@ use tribunal_histories::{NodeId, NodeSet};
 
 use super::grudge::Grudge;
 use super::own_fault::OwnFault;
+use super::spec::FaultSpec;
 
 /// What a runtime must be able to do, so that certain faults can be injected.
 #[derive(
@@ -24,7 +25,7 @@ pub enum Capability {
     Late,
     /// Lose, duplicate, delay and reorder messages.
     Packet,
-    /// Run the programs of a user's fault.
+    /// Inject the faults of servers, built-in or a user's.
     Own,
     /// Cut links, in one direction or in both.
     Partition,
@@ -117,14 +118,6 @@ impl fmt::Display for PacketRates {
     }
 }
 
-/// The damage to a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum CorruptionKind {
-    Sector,
-    BitFlip,
-    Truncate,
-}
-
 /// A change of one member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MemberChange {
@@ -139,29 +132,13 @@ pub enum MemberChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ServerFault {
     User(OwnFault),
-    Corruption(CorruptionKind),
+    BuiltIn(&'static FaultSpec),
     Members(MemberChange),
-    Reset,
-    Stop,
-    SyncError,
-    Upgrade,
+    /// A name that was read from a file. It has no traits until it is [resolved](super::ServerFaults::resolve).
+    Stored(OwnFault),
 }
 
 impl ServerFault {
-    /// The faults whose names stored files can have, apart from user-defined ones.
-    pub(super) const BUILT_IN: &[Self] = &[
-        Self::Corruption(CorruptionKind::Sector),
-        Self::Corruption(CorruptionKind::BitFlip),
-        Self::Corruption(CorruptionKind::Truncate),
-        Self::Members(MemberChange::Add),
-        Self::Members(MemberChange::AddEmpty),
-        Self::Members(MemberChange::Remove),
-        Self::Reset,
-        Self::Stop,
-        Self::SyncError,
-        Self::Upgrade,
-    ];
-
     pub fn at(self, nodes: BTreeSet<NodeId>) -> Fault {
         Fault::Server { fault: self, nodes }
     }
@@ -279,6 +256,11 @@ impl Fault {
             Self::Server { fault, .. } | Self::ServerEnd(fault) => Some(*fault),
             _ => None,
         }
+    }
+
+    /// Returns whether its [kind](Self::kind) has all its traits.
+    pub fn is_resolved(&self) -> bool {
+        !matches!(self.server_fault(), Some(ServerFault::Stored(_)))
     }
 
     pub fn member_change(&self) -> Option<MemberChange> {

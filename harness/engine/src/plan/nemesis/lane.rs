@@ -8,7 +8,6 @@ use tribunal_core::draw::{Domain, Draw};
 use super::family::delayed;
 use super::patience::{Choice, TICK_US, Turns};
 use super::scheduled::{ScheduledRound, Target, exactly};
-use super::targets::PRIMARIES;
 use super::{Fault, LeftOut, Members, NemesisContext, Pace, Plan, RoundContext, Variant};
 use crate::util::log::NEMESIS;
 
@@ -192,7 +191,7 @@ impl Lane {
 
         let is_for_leaders = match &scheduled {
             Some(round) => round.is_for_leaders(),
-            None => variant.name == PRIMARIES,
+            None => variant.is_for_leaders(),
         };
 
         // The report says in how many of these rounds the leader was known.

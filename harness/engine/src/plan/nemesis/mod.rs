@@ -19,8 +19,8 @@
 //! After `jepsen.nemesis` and `jepsen.nemesis.combined`; the subsets of [`Selection::Swarm`] after Groce and others,
 //! "Swarm testing" (ISSTA 2012).
 
-mod actions;
-mod added;
+pub mod actions;
+mod catalog;
 mod context;
 mod effect;
 mod family;
@@ -42,29 +42,26 @@ mod scheduled;
 mod scheduler;
 mod selection;
 mod shape;
+mod spec;
 mod stored;
 mod targets;
 mod triggers;
 
-pub use added::add as enable_family;
+pub use catalog::Catalog;
 pub(crate) use context::Outcome;
 pub use context::{NemesisContext, Progress};
 pub use effect::{Effect, Effects};
-pub use family::{Family, Variant};
+pub use family::{Family, FamilyKind, Variant};
 use family::{Plan, RoundContext};
-pub use fault::{
-    Capability, CorruptionKind, DiskLoss, Fault, MemberChange, PacketRates, ServerFault,
-};
+pub use fault::{Capability, DiskLoss, Fault, MemberChange, PacketRates, ServerFault};
 pub use fault_kind::{FaultKind, OutageKind};
-pub use faults::corruption::CORRUPTION;
-pub(crate) use faults::kill::RESTART;
-pub use faults::membership::{MEMBERSHIP, add_membership_family};
+pub(crate) use faults::DELAY_CAUSE;
+pub use faults::FAMILIES;
+pub use faults::disk::POWER_FAILURE;
+pub use faults::kill::RESTART;
+pub use faults::membership::{MEMBERSHIP, MEMBERSHIP_FAMILY};
 pub use faults::packet::WITHOUT_COPIES;
-pub use faults::stop::{STOP, add_stop_family};
-pub use faults::upgrade::{UPGRADE, add_upgrade_family};
-pub use faults::user::add_family;
-pub(crate) use faults::{DELAY_CAUSE, without_effect};
-pub use faults::{FAMILIES, families_on_request, server_families};
+pub use faults::server::STOP;
 pub use grudge::Grudge;
 pub use lane::NextFault;
 pub use leases::LeftOut;
@@ -78,9 +75,10 @@ pub use packets::PacketFaults;
 pub use patience::RealTime;
 pub use scheduled::{ScheduledRound, Target};
 pub use scheduler::Nemesis;
-pub use selection::all_families;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
 pub use shape::Shape;
+pub use spec::{FaultSpec, Rounds, ServerFaults};
+pub use targets::Targets;
 pub use triggers::{
     AllowedFaults, CallFilter, CallTrigger, Ending, RotationRound, RoundScript, Sites, StepClass,
     StepTriggers, SystemCall, Timers, Topology, Trigger,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Capability, Family, Variant, added};
+use super::{Capability, Catalog, Family, FamilyKind, OwnFault, Targets, Variant};
 
 /// A [`Family`] without the code that plans its rounds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -23,15 +23,18 @@ impl FamilyOutline {
         }
     }
 
-    /// Lists the families that a subject file has added to this process.
-    pub(crate) fn of_added() -> Vec<Self> {
-        added::added().map(Self::of).collect()
-    }
-
-    /// Returns a family with the same names, whose rounds are empty.
+    /// Returns the common family of this name, or else one with the same names, whose rounds are empty.
     pub(crate) fn into_family(self) -> &'static Family {
-        let variant = |name| Variant::new(name, "", |_| Vec::new());
+        if let Some(common) = Catalog::COMMON.find(self.name) {
+            return common;
+        }
+
+        let variant = |name| Variant {
+            targets: Targets::named(name),
+            ..Variant::new(name, "", |_| Vec::new())
+        };
         Box::leak(Box::new(Family {
+            kind: FamilyKind::User(OwnFault::named(self.name)),
             name: self.name,
             about: "",
             needs: self.needs.leak(),

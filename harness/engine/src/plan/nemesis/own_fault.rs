@@ -14,6 +14,8 @@ pub struct OwnFault {
     pub(super) over: &'static str,
     /// The name where a built-in fault has the plain one: `user restart`.
     pub(super) qualified: &'static str,
+    /// The name in files: the qualified one if a built-in fault of servers has the plain one.
+    pub(super) stored: &'static str,
 }
 
 impl OwnFault {
@@ -21,11 +23,28 @@ impl OwnFault {
     pub fn named(name: &str) -> Self {
         static KNOWN: Mutex<SortedMap<String, OwnFault>> = Mutex::new(SortedMap::new());
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        *known.entry(name.to_owned()).or_insert_with(|| Self {
-            name: name.to_owned().leak(),
+        if let Some(fault) = known.get(name) {
+            return *fault;
+        }
+
+        let name = &*name.to_owned().leak();
+        let fault = Self {
+            name,
             over: format!("{name}{OVER}").leak(),
             qualified: format!("{USER_PREFIX}{name}").leak(),
-        })
+            stored: name,
+        };
+        known.insert(name.to_owned(), fault);
+        fault
+    }
+
+    /// Returns the user's fault that has the name of a built-in one.
+    pub(super) fn shadowing(name: &str) -> Self {
+        let fault = Self::named(name);
+        Self {
+            stored: fault.qualified,
+            ..fault
+        }
     }
 }
 

@@ -19,9 +19,9 @@
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
+use super::fault::DiskLoss;
 use super::faults::disk::BLACKOUT;
 use super::faults::partition::LEADERS_HALF;
-use super::targets::PRIMARIES;
 use super::{Family, Fault, NemesisContext, Pace, Progress, Variant};
 
 /// How long to wait for a node that does not recover.
@@ -118,23 +118,20 @@ impl Turns {
             context.leaders.push(NodeId::from_index(suspect as usize));
         }
 
-        let named = |name| {
-            variants
-                .iter()
-                .copied()
-                .find(|variant| variant.name == name)
-        };
-        let halves = || named(LEADERS_HALF.name).map(|_| &LEADERS_HALF);
-        let blackout = || named(BLACKOUT.name).map(|_| &BLACKOUT);
+        let find =
+            |is_wanted: fn(&Variant) -> bool| variants.iter().copied().find(|it| is_wanted(it));
+        let at_leaders = || find(Variant::is_for_leaders);
+        let halves = || find(|it| it.name == LEADERS_HALF.name).map(|_| &LEADERS_HALF);
+        let blackout = || find(|it| it.loss() == Some(DiskLoss::All)).map(|_| &BLACKOUT);
 
         // The first two turns of a family are fixed, because a run may not have more of them. Then variants are drawn
         // at random.
         let first = match (family.is_cut(), turn) {
-            (true, 0) if is_known => named(PRIMARIES),
+            (true, 0) if is_known => at_leaders(),
             (true, 0) => halves(),
             (true, 1) if is_known => halves(),
-            (true, 1) => named(PRIMARIES),
-            (false, 0) => named(PRIMARIES).or_else(blackout),
+            (true, 1) => at_leaders(),
+            (false, 0) => at_leaders().or_else(blackout),
             _ => None,
         };
         Choice {
@@ -203,7 +200,12 @@ mod tests {
             end_us: 60 * SECOND,
         };
         selection
-            .nemesis_in_real_time(&everything(), time, 0)
+            .nemesis_in_real_time(
+                crate::plan::nemesis::Catalog::COMMON,
+                &everything(),
+                time,
+                0,
+            )
             .unwrap()
     }
 

@@ -135,8 +135,8 @@ mod tests {
                 nodes: nodes(&[0, 2]),
                 loss: DiskLoss::Torn,
             },
-            ServerFault::Upgrade.at(nodes(&[1])),
-            Fault::ServerEnd(ServerFault::Upgrade),
+            ServerFault::named("upgrade").at(nodes(&[1])),
+            Fault::ServerEnd(ServerFault::named("upgrade")),
         ];
         for fault in faults {
             let mut log = RunLog::new(false);

@@ -5,7 +5,6 @@ use tribunal_histories::NodeId;
 
 use super::faults::partition;
 use super::patience::Choice;
-use super::targets::PRIMARIES;
 use super::{Capability, Family, Fault, Grudge, NemesisContext, Plan, RoundContext, Variant};
 
 /// A round of faults that begins at a given time.
@@ -85,9 +84,9 @@ impl Family {
 
     /// Returns the variant that hits the leader.
     fn aimed(&self) -> Option<&'static Variant> {
-        self.variants
-            .iter()
-            .find(|variant| [PRIMARIES, INCOMING.name, OUTGOING.name].contains(&variant.name))
+        self.variants.iter().find(|variant| {
+            variant.is_for_leaders() || [INCOMING.name, OUTGOING.name].contains(&variant.name)
+        })
     }
 }
 

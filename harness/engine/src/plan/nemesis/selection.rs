@@ -1,21 +1,18 @@
 //! Selects the families of faults of a run: those that were named on the command line, all, none, or a random subset
 //! for each seed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
-use std::sync::LazyLock;
 
 use tribunal_core::draw::{Domain, Draw};
 
-use super::faults::late;
-use super::faults::membership::{self, MEMBERSHIP};
+use super::faults::membership::MEMBERSHIP;
 use super::lane::Lane;
 use super::leases::Kind;
 use super::patience::{RealTime, Turns};
 use super::scheduled::ScheduledRound;
-use super::targets::PRIMARIES;
-use super::{Capability, FAMILIES, Family, Fault, LeftOut, Nemesis, Pace, Variant, added};
+use super::{Capability, Catalog, FAMILIES, Family, FamilyKind, LeftOut, Nemesis, Pace, Variant};
 use crate::plan::stream::Stream;
 use crate::util::spelling;
 
@@ -61,14 +58,14 @@ const SWARM: &str = "swarm";
 pub struct NotASelection(String);
 
 impl NotASelection {
-    fn of(name: &str) -> Self {
+    fn of(name: &str, catalog: &Catalog) -> Self {
         Self(match name {
             ALL | NONE | SWARM => {
                 format!("`{name}` cannot be combined with other faults; use it alone")
             }
             MEMBERSHIP => format!("the fault `{name}` needs a subject file with a [{name}] table"),
             _ => {
-                let families = all_families().map(|family| family.name);
+                let families = catalog.families().map(|family| family.name);
                 let unknown = spelling::unknown("fault ", name, families);
                 format!("{unknown}; or {ALL}, {NONE} or {SWARM}")
             }
@@ -88,42 +85,23 @@ pub struct MissingCapability {
     pub capability: Capability,
 }
 
-/// Each variant as a family of its own: `partition:primaries`.
-static SINGLE_VARIANTS: LazyLock<Vec<Family>> = LazyLock::new(|| {
-    let alone = |family: &'static Family| {
-        let variants = family.variants.iter();
-        variants.map(|variant| Family {
-            name: format!("{}:{}", family.name, variant.name).leak(),
-            variants: std::slice::from_ref(variant),
-            ..*family
-        })
-    };
-    FAMILIES
-        .iter()
-        .chain([&membership::FAMILY])
-        .flat_map(alone)
-        .collect()
-});
-
-/// Returns the families that every runtime may know, and those that a subject's file has added.
-pub fn all_families() -> impl Iterator<Item = &'static Family> {
-    FAMILIES.iter().chain(added::added())
-}
-
+/// Knows only the common families.
 impl FromStr for Selection {
     type Err = NotASelection;
 
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Self::parse(text, Catalog::COMMON)
+    }
+}
+
+impl Selection {
     /// Parses names that are separated by commas: `partition,kill`. A single variant is `partition:primaries`. Or
     /// `all`, `none`, `swarm`.
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let family = |name: &str| {
-            let has_members = all_families().any(Family::changes_members);
-            let variants = SINGLE_VARIANTS
-                .iter()
-                .filter(|it| has_members || !it.changes_members());
-            let mut known = all_families().chain(variants);
-            let found = known.find(|family| family.name == name);
-            found.ok_or_else(|| NotASelection::of(name))
+    pub fn parse(text: &str, catalog: &Catalog) -> Result<Self, NotASelection> {
+        let family = |name| {
+            catalog
+                .find(name)
+                .ok_or_else(|| NotASelection::of(name, catalog))
         };
         Ok(match text.trim() {
             ALL => Self::All,
@@ -190,29 +168,6 @@ impl Family {
 }
 
 impl Selection {
-    /// Returns the families to which these faults belong.
-    pub fn for_faults<'a>(faults: impl IntoIterator<Item = &'a Fault>) -> Self {
-        let kinds: BTreeSet<_> = faults
-            .into_iter()
-            .filter(|it| !it.is_end())
-            .map(|it| it.kind().family)
-            .collect();
-        let family = |kind: &&str| {
-            let named = kind.parse::<Self>().ok().and_then(|it| it.families().pop());
-            named.or_else(|| all_families().find(|family| family.strikes.contains(kind)))
-        };
-        let families = kinds
-            .iter()
-            .filter_map(family)
-            .map(|family| (family.name, family));
-        let families: BTreeMap<_, _> = families.collect();
-        if families.is_empty() {
-            Self::None
-        } else {
-            Self::Families(families.into_values().collect())
-        }
-    }
-
     /// Returns the families that were selected by name.
     pub fn families(&self) -> Vec<&'static Family> {
         match self {
@@ -222,9 +177,13 @@ impl Selection {
     }
 
     /// Returns the families that runs may have, on a runtime with these capabilities.
-    pub fn possible(&self, capabilities: &BTreeSet<Capability>) -> Vec<&'static Family> {
+    pub fn possible(
+        &self,
+        catalog: &Catalog,
+        capabilities: &BTreeSet<Capability>,
+    ) -> Vec<&'static Family> {
         let mut families = match self {
-            Self::All | Self::Swarm => all_families().collect(),
+            Self::All | Self::Swarm => catalog.families().collect(),
             Self::Families(_) | Self::None => self.families(),
         };
         families.retain(|family| family.ensure_possible(capabilities).is_ok());
@@ -235,7 +194,7 @@ impl Selection {
     pub fn is_for_leaders(&self) -> bool {
         let families = self.families();
         let mut variants = families.iter().flat_map(|family| family.variants);
-        !families.is_empty() && variants.all(|variant| variant.name == PRIMARIES)
+        !families.is_empty() && variants.all(Variant::is_for_leaders)
     }
 
     /// Describes the selected faults that are left out.
@@ -245,7 +204,8 @@ impl Selection {
             Self::All | Self::Swarm => true,
             Self::Families(families) => families.iter().any(|family| {
                 let name = family.name;
-                kind.variants.contains(&name) || name.starts_with("pause") && kind.name == "pause"
+                kind.variants.contains(&name)
+                    || family.kind == FamilyKind::Pause && kind.name == family.base_name()
             }),
         };
         let kinds = left_out.kinds.iter().filter(is_selected);
@@ -253,7 +213,7 @@ impl Selection {
         (!kinds.is_empty()).then(|| format!("{}: leases do not tolerate them", kinds.join(", ")))
     }
 
-    /// Returns the nemesis for a seed, on a runtime with these capabilities.
+    /// Returns the nemesis for a seed, on a runtime with these capabilities and only the common families.
     pub fn nemesis(
         &self,
         capabilities: &BTreeSet<Capability>,
@@ -264,9 +224,10 @@ impl Selection {
     }
 
     /// Returns whether a run may have every variant of this family.
-    pub fn has(&self, name: &str, capabilities: &BTreeSet<Capability>) -> bool {
-        let is_it =
-            |family: &Family| family.name == name && family.ensure_possible(capabilities).is_ok();
+    pub fn has(&self, kind: FamilyKind, capabilities: &BTreeSet<Capability>) -> bool {
+        let is_it = |family: &Family| {
+            family.kind == kind && family.is_whole() && family.ensure_possible(capabilities).is_ok()
+        };
         match self {
             Self::None => false,
             Self::All | Self::Swarm => FAMILIES.iter().any(is_it),
@@ -282,7 +243,7 @@ impl Selection {
         [swarm, seed]: [u64; 2],
     ) -> Result<Nemesis, MissingCapability> {
         let possible = || {
-            let families = all_families();
+            let families = FAMILIES.iter();
             families.filter(|family| family.ensure_possible(capabilities).is_ok())
         };
         let usual = |family: &'static Family| {
@@ -302,7 +263,7 @@ impl Selection {
                 // A late copy does harm only together with other faults. So this family is added to a subset of the
                 // others.
                 let (late, others): (Vec<&Family>, Vec<&Family>) =
-                    possible().partition(|family| family.name == late::FAMILY.name);
+                    possible().partition(|family| family.kind == FamilyKind::Late);
                 let late = late.into_iter().filter(|family| {
                     Draw::keyed(swarm, Domain::Swarm, key(family), 0).below(2) == 0
                 });
@@ -320,11 +281,12 @@ impl Selection {
     /// If the runtime does not support these faults.
     pub fn nemesis_in_real_time(
         &self,
+        catalog: &Catalog,
         capabilities: &BTreeSet<Capability>,
         time: RealTime,
         seed: u64,
     ) -> Result<Nemesis, MissingCapability> {
-        let chosen = self.chosen(capabilities, seed)?;
+        let chosen = self.chosen(catalog, capabilities, seed)?;
         let (away, others): (Vec<_>, Vec<_>) = chosen
             .into_iter()
             .partition(|(family, _)| family.takes_nodes_away());
@@ -341,20 +303,23 @@ impl Selection {
     /// If the runtime does not support these faults.
     pub fn chosen(
         &self,
+        catalog: &Catalog,
         capabilities: &BTreeSet<Capability>,
         seed: u64,
     ) -> Result<Vec<(&'static Family, Vec<&'static Variant>)>, MissingCapability> {
-        // Only checks that the runtime supports the faults.
-        self.nemesis(capabilities, Pace::default(), seed)?;
+        for family in self.families() {
+            family.ensure_possible(capabilities)?;
+        }
+
         let is_possible = |family: &&Family| family.ensure_possible(capabilities).is_ok();
         let whole = |family: &'static Family| (family, family.variants.iter().collect());
 
         Ok(match self {
             Self::None => Vec::new(),
-            Self::All => all_families().filter(is_possible).map(whole).collect(),
+            Self::All => catalog.families().filter(is_possible).map(whole).collect(),
             Self::Families(families) => families.iter().copied().map(whole).collect(),
             Self::Swarm => {
-                let possible = all_families().filter(is_possible);
+                let possible = catalog.families().filter(is_possible);
                 let subset = Stream::FAMILIES.of(seed).subset(possible);
                 let some = |family: &'static Family| {
                     let mut draw = Draw::keyed(seed, Domain::Swarm, key(family), 1);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tribunal_histories::NodeId;
 
-use super::fault::{DiskLoss, Fault, PacketRates, ServerFault};
+use super::fault::{DiskLoss, Fault, MemberChange, PacketRates, ServerFault};
 use super::grudge::Grudge;
 use super::own_fault::{OwnFault, USER_PREFIX};
 
@@ -103,9 +103,8 @@ mod in_field {
 impl Serialize for ServerFault {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(match *self {
-            Self::User(own) if Self::named(own.name) == *self => own.name,
-            Self::User(own) => own.qualified,
-            _ => self.name(),
+            Self::User(own) | Self::Stored(own) => own.stored,
+            Self::BuiltIn(_) | Self::Members(_) => self.name(),
         })
     }
 }
@@ -119,12 +118,12 @@ impl<'de> Deserialize<'de> for ServerFault {
 impl ServerFault {
     /// Returns the fault that has this name in stored files.
     pub(super) fn named(name: &str) -> Self {
-        let built_in = Self::BUILT_IN.iter().find(|it| it.name() == name);
-        built_in.copied().unwrap_or_else(|| {
-            Self::User(OwnFault::named(
-                name.strip_prefix(USER_PREFIX).unwrap_or(name),
-            ))
-        })
+        let change = MemberChange::ALL.into_iter().find(|it| it.kind() == name);
+        match (change, name.strip_prefix(USER_PREFIX)) {
+            (Some(change), _) => Self::Members(change),
+            (None, Some(own)) => Self::User(OwnFault::shadowing(own)),
+            (None, None) => Self::Stored(OwnFault::named(name)),
+        }
     }
 }
 
@@ -132,9 +131,10 @@ impl Fault {
     /// Turns a built-in fault of servers into the user's fault with the same name, if that `is_defined`.
     pub fn prefer_user_defined(&mut self, is_defined: impl Fn(&str) -> bool) {
         if let Self::Server { fault, .. } | Self::ServerEnd(fault) = self
-            && is_defined(fault.name())
+            && let ServerFault::BuiltIn(spec) = *fault
+            && is_defined(spec.event_name())
         {
-            *fault = ServerFault::User(OwnFault::named(fault.name()));
+            *fault = ServerFault::User(OwnFault::shadowing(spec.event_name()));
         }
     }
 }

@@ -6,22 +6,63 @@ use tribunal_histories::NodeId;
 
 use super::family::{PickNodes, RoundContext};
 
-/// All ways to pick nodes, by their names.
-pub(super) const TARGETS: [((&str, &str), PickNodes); 5] = [
-    (ONE, one),
-    (MINORITY, minority),
-    (MAJORITY, majority),
-    (ALL, all),
-    (LEADERS, primaries),
-];
+/// The nodes that a variant of a fault hits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Targets {
+    One,
+    Minority,
+    Majority,
+    All,
+    Leaders,
+}
 
-pub(super) const ONE: (&str, &str) = ("one", "one node");
+impl Targets {
+    pub const ALL: [Self; 5] = [
+        Self::One,
+        Self::Minority,
+        Self::Majority,
+        Self::All,
+        Self::Leaders,
+    ];
+
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.name() == name)
+    }
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::One => "one",
+            Self::Minority => "minority",
+            Self::Majority => "majority",
+            Self::All => "all",
+            Self::Leaders => "primaries",
+        }
+    }
+
+    pub(super) const fn about(self) -> &'static str {
+        match self {
+            Self::One => "one node",
+            Self::Minority => "some nodes, but a majority remains",
+            Self::Majority => "enough nodes that no majority remains",
+            Self::All => "all nodes",
+            Self::Leaders => "the leader, or leaders",
+        }
+    }
+
+    pub(super) fn picker(self) -> PickNodes {
+        match self {
+            Self::One => one,
+            Self::Minority => minority,
+            Self::Majority => majority,
+            Self::All => all,
+            Self::Leaders => primaries,
+        }
+    }
+}
 
 pub(super) fn one(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     some(round, 1)
 }
-
-pub(super) const MINORITY: (&str, &str) = ("minority", "some nodes, but a majority remains");
 
 /// Picks fewer than half of the nodes, or none if even one would be too many.
 pub(super) fn minority(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
@@ -30,23 +71,15 @@ pub(super) fn minority(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     some(round, count)
 }
 
-pub(super) const MAJORITY: (&str, &str) = ("majority", "enough nodes that no majority remains");
-
 pub(super) fn majority(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     let least = round.context.nodes / 2 + 1;
     let count = least + round.draw.index(round.context.nodes - least);
     some(round, count)
 }
 
-pub(super) const ALL: (&str, &str) = ("all", "all nodes");
-
 pub(super) fn all(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     NodeId::all(round.context.nodes).collect()
 }
-
-/// The name of the variants that hit the leader.
-pub(super) const PRIMARIES: &str = "primaries";
-pub(super) const LEADERS: (&str, &str) = (PRIMARIES, "the leader, or leaders");
 
 /// Picks the leaders, or a random node if there is none.
 pub(super) fn primaries(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {

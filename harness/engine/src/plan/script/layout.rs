@@ -6,9 +6,9 @@
 use tribunal_histories::NodeId;
 
 use super::Script;
-use crate::plan::nemesis::{Fault, Grudge};
+use crate::plan::nemesis::{Fault, Grudge, ServerFaults};
 
-/// The nodes of a subject.
+/// The nodes and the built-in faults of a subject, against which a stored script is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
     /// The name of each node's group. It is empty if the subject has no groups.
@@ -17,6 +17,7 @@ pub struct Layout {
     pub served: Vec<NodeId>,
     /// The number of threads after the clients', which run test commands.
     pub commands: usize,
+    pub faults: ServerFaults,
 }
 
 impl Layout {
@@ -25,7 +26,7 @@ impl Layout {
         Self {
             groups: vec![String::new(); nodes],
             served: NodeId::all(nodes).collect(),
-            commands: 0,
+            ..Self::default()
         }
     }
 

@@ -152,6 +152,8 @@ pub(crate) fn rename(fault: &mut Fault, names: &[NodeId]) {
 impl Script {
     /// Returns the operations, then the faults, and then the holds at which no fault is aimed.
     pub(crate) fn parts(&self) -> Vec<Part> {
+        assert!(self.faults.iter().all(|it| it.1.is_resolved()));
+
         let mut parts: Vec<_> = self
             .operations
             .iter()

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeId;
 
 use super::Coverage;
-use crate::plan::nemesis::Family;
+use crate::plan::nemesis::{Catalog, Family};
 use crate::plan::workload;
 
 /// An operation may fail by chance. But if it fails this many times and never succeeds, it does not work.
@@ -60,6 +60,8 @@ pub struct Demands {
     pub workload: &'static workload::Entry,
     /// The faults that were selected by name.
     pub families: Vec<&'static Family>,
+    /// All faults that the subject has.
+    pub catalog: Catalog,
     /// True if each client stays with one node, which must then answer it. Otherwise, clients look for the leader.
     pub clients_stay: bool,
     /// True if the system may lack operations. Then it may always reject one.
@@ -80,6 +82,7 @@ impl Demands {
         Self {
             workload,
             families: Vec::new(),
+            catalog: Catalog::default(),
             clients_stay: false,
             may_refuse: false,
             tries_min: 0,

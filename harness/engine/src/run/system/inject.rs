@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::SystemUnderTest;
-use crate::plan::nemesis::{DiskLoss, Fault, Grudge, PacketRates, ServerFault};
+use crate::plan::nemesis::{DiskLoss, Fault, Grudge, PacketRates};
 
 /// A fault that the subject does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -72,11 +72,6 @@ fn call_interface(system: &mut dyn SystemUnderTest, fault: &Fault) -> Option<()>
         Fault::DiskFull { nodes } => system.as_damage()?.fill(nodes),
         Fault::DiskSpace => system.as_damage()?.fill(&BTreeSet::new()),
 
-        Fault::Server {
-            fault: ServerFault::User(own),
-            nodes,
-        } => system.as_own()?.begin(*own, nodes),
-        Fault::ServerEnd(ServerFault::User(own)) => system.as_own()?.end(*own),
         Fault::Server { fault, nodes } => system.as_server()?.begin(*fault, nodes),
         Fault::ServerEnd(fault) => system.as_server()?.end(*fault),
     }

@@ -13,6 +13,7 @@ use tribunal_histories::{NodeId, NodeSet, Value};
 use crate::plan::choices::SeedChoices;
 use crate::plan::declarations::defaults::READ;
 use crate::plan::generator::{Call, Context, Generator, Next, Update};
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::{AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext};
 use crate::run::feedback::Profile;
 
@@ -120,7 +121,10 @@ pub struct Ending {
 impl Ending {
     /// Returns `None` if the test does not allow a crash of all nodes.
     pub fn new(faults: &AllowedFaults, threads: Vec<NodeId>) -> Option<Self> {
-        let (can_kill, power_failure) = (faults.has("kill"), faults.losses().first().copied());
+        let (can_kill, power_failure) = (
+            faults.has(FamilyKind::Kill),
+            faults.losses().first().copied(),
+        );
         let can_crash = (can_kill || power_failure.is_some()) && faults.down_max >= faults.nodes;
         can_crash.then(|| Self {
             can_kill,

@@ -42,6 +42,7 @@ use crate::plan::ablation::Technique;
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::Depth;
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::{
     AllowedFaults, DiskLoss, Fault, FaultProfile, Nemesis, NemesisContext, Timers, Topology,
     log_uniform,
@@ -87,7 +88,6 @@ const SPARE_CLIENTS_PPM: u32 = 875_000;
 
 /// The share of last crashes that come while all disks are full, and the family of that fault.
 const FULL_DISKS_PPM: u32 = 500_000;
-const FULL_DISK: &str = "full-disk";
 
 /// The waits of nodes that the extensions of a run may cost, which take a second or two of CPU time. Every second such
 /// run may have twice as many, every fourth four times as many, and so on.
@@ -352,7 +352,7 @@ impl WarmRun {
         rng: &mut Draw,
     ) {
         let traits = faults.profile(seed);
-        let is_about_space = faults.single_family(seed) == Some(FULL_DISK);
+        let is_about_space = faults.has_only(FamilyKind::FullDisk, seed);
         let is_wanted = if is_narrow {
             is_about_space || has_large_values && faults.topology != Topology::Services
         } else {
@@ -361,7 +361,7 @@ impl WarmRun {
 
         self.last_crash = faults.crash_of_all(rng).filter(|_| is_wanted);
         self.fills_disks = self.last_crash.is_some()
-            && faults.has(FULL_DISK)
+            && faults.has(FamilyKind::FullDisk)
             && !traits.rotates
             && (is_about_space || !has_large_values && rng.chance(FULL_DISKS_PPM));
     }

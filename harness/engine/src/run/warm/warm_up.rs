@@ -9,7 +9,7 @@ use super::rare_work::{RareWork, SAMPLE_EVERY};
 use super::{FAILOVER_MIN_US, FIRST_SERVICE_MAX_US, Sensors, WarmOptions, affordable_us};
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::{
-    DiskLoss, Fault, Grudge, MEMBERSHIP, MemberChange, Members, Nemesis, NemesisContext, Topology,
+    DiskLoss, FamilyKind, Fault, Grudge, MemberChange, Members, Nemesis, NemesisContext, Topology,
 };
 use crate::run::feedback::Profile;
 
@@ -92,7 +92,7 @@ impl WarmUp {
         let mut stages = VecDeque::from([Stage::Serve]);
         stages.extend(suspects.flat_map(|node| [Stage::FailOver(node), Stage::Serve]));
         stages.extend([Stage::Recover, Stage::Serve]);
-        if options.faults.has(MEMBERSHIP) {
+        if options.faults.has(FamilyKind::Membership) {
             let changes = [MemberChange::Remove, MemberChange::Add];
             stages.extend(changes.map(Stage::Change).into_iter().chain([Stage::Serve]));
         }
@@ -198,7 +198,10 @@ impl WarmUp {
                 };
 
                 victim = leader;
-                let (fault, end) = self.outage(victim, &["partition", "pause", "kill"])?;
+                let (fault, end) = self.outage(
+                    victim,
+                    &[FamilyKind::Partition, FamilyKind::Pause, FamilyKind::Kill],
+                )?;
                 nemesis.schedule(vec![(began_us, fault)]);
                 (remedy, limit_us) = (Some(end), faults.longest_us.min(faults.end_us));
                 load.set_pace(gap_us, 1_000_000);
@@ -206,7 +209,7 @@ impl WarmUp {
                 load.backs_off = true;
             }
             Stage::Recover => {
-                let (kill, restart) = self.outage(victim, &["kill"])?;
+                let (kill, restart) = self.outage(victim, &[FamilyKind::Kill])?;
                 nemesis.schedule(vec![(began_us, kill), (began_us + DELAY_US, restart)]);
                 limit_us += 2 * self.options.start_us;
             }
@@ -230,7 +233,10 @@ impl WarmUp {
             }
             Stage::Lag => {
                 // Messages wait in the connections of a node that is only cut off, so it may catch up from those.
-                let (fault, end) = self.outage(victim, &["kill", "partition", "pause"])?;
+                let (fault, end) = self.outage(
+                    victim,
+                    &[FamilyKind::Kill, FamilyKind::Partition, FamilyKind::Pause],
+                )?;
                 nemesis.schedule(vec![(began_us, fault)]);
                 self.end_of_lag = Some(end);
                 load.rest(victim);
@@ -357,19 +363,19 @@ impl WarmUp {
     }
 
     /// Returns the fault of the first allowed family that takes a node away, and its end.
-    fn outage(&self, node: NodeId, families: &[&str]) -> Option<(Fault, Fault)> {
+    fn outage(&self, node: NodeId, families: &[FamilyKind]) -> Option<(Fault, Fault)> {
         let faults = &self.options.faults;
         let nodes = || BTreeSet::from([node]);
         Some(
-            match *families.iter().find(|name| faults.can_hit_one(name))? {
-                "kill" => (
+            match *families.iter().find(|it| faults.can_hit_one(**it))? {
+                FamilyKind::Kill => (
                     Fault::Kill {
                         nodes: nodes(),
                         loss: DiskLoss::Nothing,
                     },
                     Fault::Restart { nodes: nodes() },
                 ),
-                "pause" => (
+                FamilyKind::Pause => (
                     Fault::Pause { nodes: nodes() },
                     Fault::Resume { nodes: nodes() },
                 ),

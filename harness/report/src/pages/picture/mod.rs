@@ -18,6 +18,7 @@ use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclude::Findings;
+use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::run::coverage::Operations;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::quantity::{counted, grouped};
@@ -54,6 +55,8 @@ pub struct JudgedHistory<'a> {
     pub lines: &'a [u32],
     pub request: CheckRequest,
     pub verdict: &'a Verdict,
+    /// The faults of servers that the history may name.
+    pub server_faults: ServerFaults,
 }
 
 impl<'a> JudgedHistory<'a> {
@@ -78,6 +81,7 @@ impl<'a> JudgedHistory<'a> {
                 name,
                 history,
                 lines: &[],
+                server_faults: ServerFaults::default(),
                 request: CheckRequest::new(verdict.checker.as_str()),
                 verdict,
             }),
@@ -147,7 +151,7 @@ pub(super) fn page_under(subject: &JudgedHistory<'_>, headline: &Headline) -> St
             (pages::because(because))
             (part(subject, None))
         }
-        (load::charts(subject.history))
+        (load::charts(subject.history, subject.server_faults))
     };
     let mut facts = facts(subject, &DrawnObject::of(subject));
     if !violated.is_empty() {

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use tribunal_checkers::Spec;
 use tribunal_engine::plan::nemesis::{
-    AllowedFaults, Capability, Nemesis, Pace, Selection, Topology,
+    AllowedFaults, Capability, Catalog, Nemesis, Pace, Selection, Topology,
 };
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::recovery::Baseline;
@@ -176,7 +176,9 @@ impl<S: Spec> Plan<S> {
 
     /// Returns the faults of a branch that begins now.
     pub(super) fn faults_of_branch(&self, seed: u64, now_us: u64) -> AllowedFaults {
-        let families = self.faults.chosen(&BTreeSet::from(CAPABILITIES), seed);
+        let families = self
+            .faults
+            .chosen(Catalog::COMMON, &BTreeSet::from(CAPABILITIES), seed);
         let (families, patience_us) = (
             families.expect("the plan was checked"),
             self.patience.as_micros() as u64,

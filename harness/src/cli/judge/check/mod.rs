@@ -269,6 +269,7 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Vec<Fact> {
     let mut links = Vec::new();
     if let Some(page) = &args.html {
         let picture = picture::page(&JudgedHistory {
+            server_faults: tribunal_audit::server::server_faults(),
             name: &path.display().to_string(),
             history,
             lines: &checked.loaded.lines,

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use maud::html;
 use serde_json::Value as Json;
+use tribunal_audit::server::server_faults;
 use tribunal_engine::plan::nemesis::recorded::is_end_name;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
@@ -101,7 +102,8 @@ fn counts(totals: &Json) -> Vec<(String, u64)> {
         .iter()
         .filter_map(|(pointer, name)| Some(((*name).to_owned(), totals.pointer(pointer)?)));
     let faults = entries("faults").filter(|(kind, _)| !is_end_name(kind));
-    let faults = faults.map(|(kind, count)| (format!("faults: {}s", noun(kind)), count));
+    let faults =
+        faults.map(|(kind, count)| (format!("faults: {}s", noun(kind, server_faults())), count));
     let checks = entries("exercised")
         .map(|(id, count)| (format!("checks of {}", violation_label(id)), count));
 

@@ -6,8 +6,10 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
 
+use crate::matrix::cell::spec_of;
 use crate::matrix::cell::{Outcome, Trial, Verdict};
 use crate::support::invocation::{Ended, PATH, Place};
+use tribunal_engine::plan::nemesis::Capability;
 
 const SEEDS: u64 = 2;
 pub(in crate::matrix) const LOAD: &str = "--clients=3 --time-limit=4 --jobs=1";
@@ -43,7 +45,10 @@ pub(in crate::matrix) fn compose_arguments(mistakes: &str, nodes: usize) -> Stri
 
 /// Returns the size of the cluster. Only n1 has state, so needless nodes would draw faults away from it.
 fn nodes(trial: Trial) -> usize {
-    let needs_peers = |fault| matches!(fault, "packet" | "partition" | "reset" | "wipe");
+    let needs_peers = |fault| {
+        matches!(fault, "packet" | "partition" | "wipe")
+            || spec_of(fault).is_some_and(|it| it.needs.contains(&Capability::Partition))
+    };
     if needs_peers(trial.column) || needs_peers(trial.faults) {
         3
     } else {

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::judge::obligation::Obligation;
-use tribunal_engine::plan::nemesis::{CORRUPTION, Fault, Grudge, Selection};
+use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{NodeId, NodeSet};
 
+use super::list::SECTOR;
 use super::tolerance::victims_of;
-use crate::config::claims::claimed_name;
 use crate::config::tables::faults::BootstrapTable;
 use crate::platform::process::program::{Program, TICK};
 use crate::server::cluster::clients::Clients;
@@ -282,7 +282,7 @@ pub(super) fn count_bootstraps(run: &RunContext, coverage: &mut Coverage) {
 /// Returns a fault of this run from which the subject need not recover, because no operator helps it.
 pub(crate) fn fault_for_operator(run: &RunContext, nodes: &Nodes) -> Option<String> {
     if nodes.is_beyond_repair(run) {
-        return Some(CORRUPTION.to_owned());
+        return Some(SECTOR.spec.name.to_owned());
     }
     if run.plan.settings.tables.bootstrap.is_some() {
         return None;
@@ -293,12 +293,11 @@ pub(crate) fn fault_for_operator(run: &RunContext, nodes: &Nodes) -> Option<Stri
 /// Returns a fault of this run that `needs_operator` lists.
 fn fault_needing_operator(run: &RunContext) -> Option<String> {
     let named = &run.plan.settings.tables.faults.needs_operator;
-    let faults = run.log.injected().iter().map(|it| &it.1);
-    let families = Selection::for_faults(faults.filter(|_| !named.is_empty())).families();
-    let name = named.iter().find(|name| {
-        families
-            .iter()
-            .any(|it| claimed_name(it.name) == name.get_ref())
-    })?;
+    let faults = run.log.injected().iter().filter(|it| !it.1.is_end());
+    let families = Vec::from_iter(faults.map(|it| it.1.family_name()));
+
+    let name = named
+        .iter()
+        .find(|it| families.contains(&it.get_ref().as_str()))?;
     Some(name.get_ref().clone())
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::judge::evidence::{Evidence, Limit};
-use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, ServerFault, Target};
+use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, Target};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
 
@@ -41,11 +41,11 @@ impl Faults {
 
         let count = |faults: &[(u64, Fault)]| faults.iter().filter(|it| !it.1.is_end()).count();
         let earlier = run.plan.repeated.as_ref();
-        // A round of `membership` or `reset` has two steps, and no end.
+        // A round of `membership` or of a momentary fault has two steps, and no end.
         let steps = run.plan.schedule.iter().map(|it| {
             1 + usize::from(
                 it.family.changes_members()
-                    || it.family.has(ServerFault::Reset) && it.duration_us > 0,
+                    || it.family.spec().is_some_and(|it| it.is_momentary) && it.duration_us > 0,
             )
         });
         let planned = earlier.map_or(steps.sum(), |earlier| count(&earlier.faults));

@@ -5,22 +5,24 @@
 
 pub(super) mod bootstrap;
 mod evidence;
+mod list;
 mod membership;
 mod tolerance;
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{Fault, ServerFault};
 use tribunal_histories::NodeId;
 
 use self::bootstrap::Bootstrap;
+use self::list::Entry;
+pub(crate) use self::list::{add_applicable_faults, offer_faults};
+pub use self::list::{faults_on_request, server_faults};
 use self::membership::Operator;
 use self::tolerance::{Tolerance, limit_corruption, spare_only_copy};
 use super::clients::Clients;
 use super::context::RunContext;
 use super::nodes::Nodes;
-use super::nodes::stops::StopReason;
 
 #[derive(Default)]
 pub(super) struct Faults {
@@ -52,6 +54,9 @@ impl Faults {
         nodes: &mut Nodes,
         mut fault: Fault,
     ) -> Option<Fault> {
+        // An end that matched no active fault would leave its nodes damaged during the final checks.
+        assert!(fault.is_resolved(), "{fault}");
+
         fault.prefer_user_defined(|name| run.plan.settings.tables.faults.own_named(name).is_some());
         spare_only_copy(run, &self.active, &mut fault);
         if !fault.is_end() {
@@ -88,18 +93,11 @@ impl Faults {
             ServerFault::User(fault) => {
                 each.for_each(|node| nodes.queue_script(run, fault, node, false))
             }
-            ServerFault::Corruption(kind) => nodes.corrupt(run, kind, each.collect()),
+            ServerFault::BuiltIn(spec) => (Entry::of(spec).begin)(nodes, run, each.collect()),
             ServerFault::Members(change) => self
                 .operator
                 .change_members(run, nodes, clients, change, targets),
-            ServerFault::Reset => reset_connections(run, targets),
-            ServerFault::Stop => {
-                each.for_each(|node| nodes.begin_stop(run, StopReason::Stop, node))
-            }
-            ServerFault::SyncError => each.for_each(|node| nodes.fail_next_sync(run, node)),
-            ServerFault::Upgrade => {
-                each.for_each(|node| nodes.begin_stop(run, StopReason::Upgrade, node))
-            }
+            ServerFault::Stored(name) => unreachable!("`{name}` was not resolved"),
         }
     }
 
@@ -107,12 +105,12 @@ impl Faults {
         for (_, node) in self.active.extract_if(.., |it| it.0 == fault) {
             match fault {
                 ServerFault::User(fault) => nodes.queue_script(run, fault, node, true),
-                ServerFault::Corruption(_) | ServerFault::SyncError => {
-                    nodes.end_disk_error(run, fault, node)
+                ServerFault::BuiltIn(spec) => {
+                    let end = Entry::of(spec).end.expect("an active fault has an end");
+                    end(nodes, run, node);
                 }
-                ServerFault::Stop | ServerFault::Upgrade => nodes.end_stop(run, node),
-                ServerFault::Members(_) | ServerFault::Reset => {
-                    unreachable!("a fault without an end is never active")
+                ServerFault::Members(_) | ServerFault::Stored(_) => {
+                    unreachable!("{fault:?} is never active")
                 }
             }
         }
@@ -184,18 +182,5 @@ impl Faults {
 
     pub(super) fn stop(&mut self) {
         self.operator.disconnect();
-    }
-}
-
-fn reset_connections(run: &mut RunContext, targets: &BTreeSet<NodeId>) {
-    let reset = run
-        .network
-        .reset(targets)
-        .map_err(|error| format!("cannot reset connections: {error}"));
-    let links = run.ok_or_abort(reset).unwrap_or(0);
-
-    run.evidence.count(Effect::LinksReset, links);
-    if links == 0 {
-        run.note_idle(ServerFault::Reset.name());
     }
 }

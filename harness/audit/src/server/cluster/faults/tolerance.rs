@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::judge::evidence::{Effect, Limit};
-use tribunal_engine::plan::nemesis::{CorruptionKind, Fault, MemberChange, Selection, ServerFault};
+use tribunal_engine::plan::nemesis::{Fault, MemberChange, Selection, ServerFault, Targets};
 use tribunal_histories::{NodeId, NodeSet};
 
+use super::list::SECTOR;
 use crate::config::tables::faults::DownMax;
 use crate::config::tables::membership::Data;
 use crate::server::cluster::context::RunContext;
@@ -50,21 +51,18 @@ impl Tolerance {
 
 /// Returns the limit that the selected variants of a family promise, such as `kill:minority`.
 fn promised_limit(selection: &Selection, family: &str) -> Option<DownMax> {
-    let names = selection
-        .families()
-        .into_iter()
-        .map(|it| it.name.split_once(':').unwrap_or((it.name, "")));
-    let variants = Vec::from_iter(names.filter(|it| it.0 == family).map(|it| it.1));
+    let families = selection.families().into_iter();
+    let targets = families
+        .filter(|it| it.base_name() == family)
+        .map(|it| it.selected_targets());
+    let targets: Vec<_> = targets.collect::<Option<_>>()?;
 
-    if variants
-        .iter()
-        .any(|it| !["one", "minority", "primaries"].contains(it))
-    {
+    if targets.contains(&Targets::Majority) || targets.contains(&Targets::All) {
         None
-    } else if variants.contains(&"minority") {
+    } else if targets.contains(&Targets::Minority) {
         Some(DownMax::Minority)
     } else {
-        variants.contains(&"one").then_some(DownMax::Nodes(1))
+        targets.contains(&Targets::One).then_some(DownMax::Nodes(1))
     }
 }
 
@@ -196,24 +194,20 @@ pub(super) fn spare_only_copy(
     active: &BTreeSet<(ServerFault, NodeId)>,
     fault: &mut Fault,
 ) {
-    const SECTOR: ServerFault = ServerFault::Corruption(CorruptionKind::Sector);
-
+    let sector = SECTOR.spec.fault();
     let (damage, targets) = match fault {
-        Fault::Server {
-            fault: damage @ ServerFault::Corruption(_),
-            nodes,
-        } => (damage, nodes.clone()),
-        Fault::ServerEnd(damage @ ServerFault::Corruption(_))
-            if active.iter().all(|it| it.0 != *damage) =>
+        Fault::Server { fault, nodes } if is_corruption(*fault) => (fault, nodes.clone()),
+        Fault::ServerEnd(fault)
+            if is_corruption(*fault) && active.iter().all(|it| it.0 != *fault) =>
         {
-            let inverted = active.iter().filter(|it| it.0 == SECTOR);
-            (damage, inverted.map(|it| it.1).collect())
+            let inverted = active.iter().filter(|it| it.0 == sector);
+            (fault, inverted.map(|it| it.1).collect())
         }
         _ => return,
     };
 
     let plan = &run.plan;
-    let families = plan.nemesis.possible(&plan.capabilities());
+    let families = plan.possible_faults();
     if run.is_scripted()
         || plan.repeated.is_some()
         || families.iter().any(|it| it.name == damage.name())
@@ -223,18 +217,19 @@ pub(super) fn spare_only_copy(
 
     let sets = plan.replica_sets(NodeSet::EMPTY);
     if targets.iter().any(|node| sets.contains(&vec![*node])) {
-        *damage = SECTOR;
+        *damage = sector;
     }
+}
+
+fn is_corruption(fault: ServerFault) -> bool {
+    matches!(fault, ServerFault::BuiltIn(spec) if spec.family_name() == SECTOR.spec.name)
 }
 
 /// Reduces a corruption to the nodes whose files may be damaged now. Other faults stay as they are.
 pub(super) fn limit_corruption(run: &RunContext, nodes: &Nodes, mut fault: Fault) -> Option<Fault> {
-    let Fault::Server {
-        fault: ServerFault::Corruption(_),
-        nodes: targets,
-    } = &mut fault
-    else {
-        return Some(fault);
+    let targets = match &mut fault {
+        Fault::Server { fault, nodes } if is_corruption(*fault) => nodes,
+        _ => return Some(fault),
     };
 
     // A schedule may name any nodes.

@@ -3,8 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use tribunal_engine::plan::nemesis::ServerFault;
+use tribunal_engine::plan::nemesis::FaultSpec;
 use tribunal_histories::{NodeId, NodeSet};
+
+use crate::platform::folder::CorruptionKind;
+
+/// An error of a disk, which lasts until an operator repairs it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DiskError {
+    /// This fault makes system calls fail.
+    Calls(&'static FaultSpec),
+    Corruption(CorruptionKind),
+}
 
 #[derive(Default)]
 pub(super) struct Damage {
@@ -14,8 +24,8 @@ pub(super) struct Damage {
     pub(super) awaiting_space: BTreeSet<NodeId>,
     /// The nodes whose disks have space again, each with the time until which its process may still exit because of that.
     pub(super) was_full: BTreeMap<NodeId, Instant>,
-    /// The nodes whose disks have errors, each with its fault. They may exit too.
-    pub(super) failing: Vec<(ServerFault, NodeId)>,
+    /// The nodes whose disks have errors, each with its error. They may exit too.
+    pub(super) failing: Vec<(DiskError, NodeId)>,
     /// The nodes that have served since their last corruption, each with whether all failures since were usual ones.
     pub(super) serving: BTreeMap<NodeId, bool>,
     /// The errors with which operations were refused before any fault, without their numbers.
@@ -31,11 +41,6 @@ pub(super) struct Damage {
 }
 
 impl Damage {
-    pub(super) fn begin_error(&mut self, fault: ServerFault, node: NodeId) {
-        self.had_errors = true;
-        self.failing.push((fault, node));
-    }
-
     /// Returns whether the disk of a node has errors.
     pub(super) fn has_failing_disk(&self, node: NodeId) -> bool {
         self.failing.iter().any(|(_, other)| *other == node)

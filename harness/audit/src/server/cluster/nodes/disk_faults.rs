@@ -10,13 +10,14 @@ use std::{fs, io};
 
 use tribunal_core::draw::{Domain, Draw};
 use tribunal_engine::judge::evidence::{Effect, Limit};
-use tribunal_engine::plan::nemesis::{CORRUPTION, CorruptionKind, DiskLoss, ServerFault};
+use tribunal_engine::plan::nemesis::{DiskLoss, FaultSpec};
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
-use super::Nodes;
 use super::machines::boot;
+use super::{DiskError, Nodes};
 use crate::config::tables::faults::DownMax;
 use crate::platform::disk::{DiskOrder, clear};
+use crate::platform::folder::CorruptionKind;
 use crate::server::cluster::context::RunContext;
 use crate::server::logs::reports::template;
 
@@ -114,7 +115,13 @@ impl Nodes {
     }
 
     /// Damages a file of each of these nodes, and restarts them.
-    pub(crate) fn corrupt(&mut self, run: &mut RunContext, kind: CorruptionKind, nodes: NodeSet) {
+    pub(crate) fn corrupt(
+        &mut self,
+        run: &mut RunContext,
+        fault: &FaultSpec,
+        kind: CorruptionKind,
+        nodes: NodeSet,
+    ) {
         // Stored scripts rely on the number for a sector. The time also stays the same if other faults are removed.
         let faults = run.log.injected();
         let number = match kind {
@@ -122,21 +129,22 @@ impl Nodes {
             _ => faults.last().map_or(0, |it| it.0 / SEED_STEP_US),
         };
 
-        let fault = ServerFault::Corruption(kind);
+        let effect = fault.evidence.expect("each kind of damage is counted");
         let mut has_hit = false;
         for node in nodes.iter() {
             // A disk can repair only one corruption, so an earlier one ends now.
             let mut failing = self.damage.failing.iter();
-            if let Some(&(earlier, _)) =
-                failing.find(|it| it.1 == node && matches!(it.0, ServerFault::Corruption(_)))
+            if let Some(&(DiskError::Corruption(earlier), _)) =
+                failing.find(|it| it.1 == node && matches!(it.0, DiskError::Corruption(_)))
             {
-                self.end_disk_error(run, earlier, node);
+                self.end_corruption(run, earlier, node);
             }
 
-            self.damage.begin_error(fault, node);
+            self.begin_disk_error(DiskError::Corruption(kind), node);
             self.damage.serving.remove(&node);
             self.kill(run, node);
-            self.disks.spare_shared_volumes(run, node, CORRUPTION);
+            self.disks
+                .spare_shared_volumes(run, node, fault.family_name());
             self.disks.order(run, node, &DiskOrder::Sync);
 
             let seed = disk_seed(run, node, number);
@@ -144,18 +152,18 @@ impl Nodes {
                 .disks
                 .order(run, node, &DiskOrder::Corrupt { kind, seed })
                 .damaged;
-            run.evidence.count(kind.effect(), damaged.is_some().into());
+            run.evidence.count(effect, damaged.is_some().into());
             has_hit |= damaged.is_some();
 
             let mut detail = damaged.map_or("finding no data".to_owned(), |it| it.to_string());
             if nodes.len() > 1 {
                 detail += &format!(" at {node}");
             }
-            run.log.add_detail(fault.name(), &detail);
+            run.log.add_detail(fault.event_name(), &detail);
             self.restart(run, node);
         }
         if !has_hit {
-            run.note_idle(fault.name());
+            run.note_idle(fault.event_name());
         }
     }
 
@@ -195,18 +203,45 @@ impl Nodes {
         }
     }
 
-    pub(crate) fn fail_next_sync(&mut self, run: &mut RunContext, node: NodeId) {
-        self.damage.begin_error(ServerFault::SyncError, node);
-        self.disks.order(run, node, &DiskOrder::FailSync(true));
+    pub(crate) fn order_disk(&mut self, run: &mut RunContext, node: NodeId, order: &DiskOrder) {
+        self.disks.order(run, node, order);
     }
 
+    /// Records that a node's disk has an error, because of which the node may exit.
+    pub(crate) fn begin_disk_error(&mut self, error: DiskError, node: NodeId) {
+        self.damage.had_errors = true;
+        self.damage.failing.push((error, node));
+    }
+
+    /// Kills a node, repairs its disk with these orders, and reboots its machine.
     pub(crate) fn end_disk_error(
         &mut self,
         run: &mut RunContext,
-        fault: ServerFault,
+        error: DiskError,
+        node: NodeId,
+        repairs: &[DiskOrder],
+    ) {
+        if !self.damage.failing.contains(&(error, node)) {
+            return;
+        }
+
+        self.poll_exits(run);
+        self.kill(run, node);
+        for order in repairs {
+            self.disks.order(run, node, order);
+        }
+        self.reboot_repaired(run, error, node);
+    }
+
+    /// Repairs a damaged file, unless the node has accepted the damage, and reboots the machine.
+    pub(crate) fn end_corruption(
+        &mut self,
+        run: &mut RunContext,
+        kind: CorruptionKind,
         node: NodeId,
     ) {
-        if !self.damage.failing.contains(&(fault, node)) {
+        let error = DiskError::Corruption(kind);
+        if !self.damage.failing.contains(&(error, node)) {
             return;
         }
 
@@ -215,45 +250,36 @@ impl Nodes {
         let was_serving = was_healthy && self.damage.serving.get(&node) == Some(&true);
         self.kill(run, node);
 
-        if let ServerFault::Corruption(kind) = fault {
-            self.disks.order(run, node, &DiskOrder::Sync);
-            let may_hide_loss = run.plan.workload.model == SET_FULL;
-            let is_accepted = match kind {
-                // A node that has accepted the shorter file may have continued in another. The old end would contradict that.
-                CorruptionKind::Truncate => was_healthy,
-                // No operator would notice, and a repair would bring back the data that the node has dropped.
-                CorruptionKind::BitFlip => was_serving,
-                // Other checkers see a loss in spite of the repair, on which stored scripts rely.
-                CorruptionKind::Sector => was_serving && may_hide_loss,
-            };
-            if may_hide_loss && !is_accepted && self.damage.serving.contains_key(&node) {
-                run.evidence.omit(Limit::SectorRepaired);
-            }
-
-            let order = if is_accepted {
-                DiskOrder::Report
-            } else {
-                DiskOrder::Repair
-            };
-            let remains = self.disks.order(run, node, &order).damaged.is_some();
-            // An inverted sector that cannot be repaired is gone.
-            if remains && (is_accepted || kind != CorruptionKind::Sector) {
-                self.damage.lasting.insert(node);
-            }
-        } else {
-            self.disks.order(run, node, &DiskOrder::FailSync(false));
-            self.disks.order(
-                run,
-                node,
-                &DiskOrder::PowerFailure {
-                    loss: DiskLoss::All,
-                    seed: 0,
-                },
-            );
+        self.disks.order(run, node, &DiskOrder::Sync);
+        let may_hide_loss = run.plan.workload.model == SET_FULL;
+        let is_accepted = match kind {
+            // A node that has accepted the shorter file may have continued in another. The old end would contradict that.
+            CorruptionKind::Truncate => was_healthy,
+            // No operator would notice, and a repair would bring back the data that the node has dropped.
+            CorruptionKind::BitFlip => was_serving,
+            // Other checkers see a loss in spite of the repair, on which stored scripts rely.
+            CorruptionKind::Sector => was_serving && may_hide_loss,
+        };
+        if may_hide_loss && !is_accepted && self.damage.serving.contains_key(&node) {
+            run.evidence.omit(Limit::SectorRepaired);
         }
 
+        let order = if is_accepted {
+            DiskOrder::Report
+        } else {
+            DiskOrder::Repair
+        };
+        let remains = self.disks.order(run, node, &order).damaged.is_some();
+        // An inverted sector that cannot be repaired is gone.
+        if remains && (is_accepted || kind != CorruptionKind::Sector) {
+            self.damage.lasting.insert(node);
+        }
+        self.reboot_repaired(run, error, node);
+    }
+
+    fn reboot_repaired(&mut self, run: &mut RunContext, error: DiskError, node: NodeId) {
         run.disk_result(node, boot(run, node));
-        self.damage.failing.retain(|it| *it != (fault, node));
+        self.damage.failing.retain(|it| *it != (error, node));
         self.restart(run, node);
     }
 
@@ -289,7 +315,7 @@ impl Nodes {
             .damage
             .failing
             .iter()
-            .filter(|it| matches!(it.0, ServerFault::Corruption(_)))
+            .filter(|it| matches!(it.0, DiskError::Corruption(_)))
             .map(|it| it.1);
         NodeSet::from_iter(corrupted.chain(self.recovering())).or(self.damage.lasting)
     }

@@ -27,6 +27,7 @@ use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{NodeId, NodeSet};
 
 use self::damage::Damage;
+pub(super) use self::damage::DiskError;
 use self::disks::Disks;
 use self::exits::Exits;
 use self::ports::Ports;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::plan::nemesis::{Capability, ServerFault};
+use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::{NodeId, NodeSet};
 use tribunal_virtual_time::nodes::OpenPort;
 
@@ -236,11 +236,9 @@ impl Nodes {
 
 fn has_network_faults(run: &RunContext) -> bool {
     let plan = &run.plan;
-    let drawn = plan.nemesis.possible(&plan.capabilities()).into_iter();
+    let drawn = plan.possible_faults().into_iter();
     let mut families = drawn.chain(plan.schedule.iter().map(|it| it.family));
     families.any(|it| {
-        it.has(ServerFault::Reset)
-            || it.needs.contains(&Capability::Partition)
-            || it.needs.contains(&Capability::Packet)
+        it.needs.contains(&Capability::Partition) || it.needs.contains(&Capability::Packet)
     })
 }

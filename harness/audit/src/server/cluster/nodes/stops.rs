@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
-use tribunal_engine::plan::nemesis::{STOP, UPGRADE};
+use tribunal_engine::plan::nemesis::STOP;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::NodeId;
 
@@ -57,12 +57,11 @@ impl Nodes {
         self.follow_logs(run);
         self.stops.reasons.insert(node, reason);
         self.disturb_starts();
+    }
 
-        if reason == StopReason::Upgrade
-            && (self.servers[node.index()].upgrade.is_none() || !self.stops.upgrading.insert(node))
-        {
-            run.note_idle(UPGRADE);
-        }
+    /// Makes a node start as its new version. Returns false if it has none, or was upgraded already.
+    pub(crate) fn upgrade_at_next_start(&mut self, node: NodeId) -> bool {
+        self.servers[node.index()].upgrade.is_some() && self.stops.upgrading.insert(node)
     }
 
     pub(crate) fn end_stop(&mut self, run: &mut RunContext, node: NodeId) {

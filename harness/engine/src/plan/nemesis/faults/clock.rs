@@ -1,13 +1,14 @@
 //! Clocks that run fast or slow, jump, or jump back and forth. After `jepsen.nemesis.time`.
 
 use super::Package;
-use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::targets::any;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Clock,
     name: "clock",
     needs: &[Capability::Clock],
     strikes: &["clock rate", "clock bump"],
@@ -77,10 +78,6 @@ fn strobe(round: &mut RoundContext<'_>) -> Plan {
 pub(super) struct Clocks;
 
 impl Package for Clocks {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, fault: &Fault) -> FaultKind {
         let is_bump = matches!(fault, Fault::ClockBump { .. });
         FaultKind {

@@ -4,7 +4,7 @@ use super::kill::{Kills, RESTART, crash};
 use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
 use crate::plan::nemesis::context::NemesisContext;
-use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
@@ -12,6 +12,7 @@ use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::targets::{all, any, majority, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Disk,
     name: "disk",
     needs: &[Capability::Disk, Capability::Kill],
     strikes: &["kill", "slow disk"],
@@ -19,21 +20,21 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
             acknowledge a write before it is on disk. (After LazyFS, Ramos and others, VLDB 2024, which does this to \
             real disks, and the crash states of ALICE, Pillai and others, OSDI 2014.)",
     variants: &[
-        Variant::new("lose", "all unsynced writes are lost", |round| {
-            power_failure(round, DiskLoss::All)
-        }),
-        Variant::new("suffix", "the last unsynced writes are lost", |round| {
-            power_failure(round, DiskLoss::Suffix)
-        }),
-        Variant::new(
+        power_failures("lose", "all unsynced writes are lost", DiskLoss::All),
+        power_failures(
+            "suffix",
+            "the last unsynced writes are lost",
+            DiskLoss::Suffix,
+        ),
+        power_failures(
             "torn",
             "as `suffix`, but a part of one write remains",
-            |round| power_failure(round, DiskLoss::Torn),
+            DiskLoss::Torn,
         ),
-        Variant::new(
+        power_failures(
             "reorder",
             "any of the unsynced writes are lost, not only the last",
-            |round| power_failure(round, DiskLoss::Reorder),
+            DiskLoss::Reorder,
         ),
         Variant::new(
             "slow",
@@ -54,13 +55,24 @@ pub(in crate::plan::nemesis) const BLACKOUT: Variant = Variant::new(
     |round| crash(round, all, DiskLoss::All),
 );
 
-fn power_failure(round: &mut RoundContext<'_>, loss: DiskLoss) -> Plan {
+const fn power_failures(name: &'static str, about: &'static str, loss: DiskLoss) -> Variant {
+    Variant::of(name, about, PlanRound::PowerFailure(loss))
+}
+
+pub(in crate::plan::nemesis) fn power_failure(
+    round: &mut RoundContext<'_>,
+    loss: DiskLoss,
+) -> Plan {
     let targets = [one, minority, majority, all, primaries];
     let target = *round.draw.pick(&targets);
     crash(round, target, loss)
 }
 
-pub(super) const POWER_FAILURE: &str = "power-failure";
+/// The [cause](FaultKind::cause) of power failures.
+pub const POWER_FAILURE: &str = "power-failure";
+
+/// The name under which slow disks are selected and counted.
+pub(in crate::plan::nemesis) const SLOW_DISK: &str = "disk:slow";
 
 /// Twice the weights of kills: a power failure finds most of what a kill does, and more.
 const SHAPES: [(Shape, u32); 3] = [(Shape::One, 12), (Shape::Several, 2), (Shape::All, 5)];
@@ -68,10 +80,6 @@ const SHAPES: [(Shape, u32); 3] = [(Shape::One, 12), (Shape::Several, 2), (Shape
 pub(super) struct Disks;
 
 impl Package for Disks {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, fault: &Fault) -> FaultKind {
         let claim = Some(Capability::Disk);
         match fault {
@@ -85,7 +93,7 @@ impl Package for Disks {
             _ => FaultKind {
                 name: "slow disk",
                 end: Some("fast disk"),
-                family: "disk:slow",
+                family: SLOW_DISK,
                 cause: DELAY_CAUSE,
                 claim,
                 ..FaultKind::of(&FAMILY)
@@ -117,10 +125,10 @@ impl Package for Disks {
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
         let variants = actions.variants;
-        if let Some(slow) = variants.iter().find(|it| it.name == "slow") {
-            actions.add(Kind::Noise, Action::Variant(slow), FAMILY_WEIGHT);
+        if let Some(slow) = variants.iter().find(|it| it.loss().is_none()) {
+            actions.add(Kind::Noise, Action::Variant(**slow), FAMILY_WEIGHT);
         }
-        if variants.iter().any(|it| it.name != "slow") {
+        if variants.iter().any(|it| it.loss().is_some()) {
             actions.add_shapes(Kind::Crash, Action::PowerFailure, &SHAPES);
         }
     }

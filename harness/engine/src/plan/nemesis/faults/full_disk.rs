@@ -4,23 +4,24 @@ use super::Package;
 use super::kill::RESTART;
 use crate::plan::nemesis::actions::{Action, Actions, Kind};
 use crate::plan::nemesis::effect::Effect;
-use crate::plan::nemesis::family::{Family, PickNodes, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{LEADERS, MINORITY, ONE, minority, one, primaries};
+use crate::plan::nemesis::targets::{Targets, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::FullDisk,
     name: "full-disk",
     needs: &[Capability::Space],
     strikes: &["full disk"],
     about: "Fills disks, so that no file can grow. A node may exit because of this, and is restarted once there is \
             space. It must not acknowledge what it could not write. Only for servers and `simulate_async`.",
     variants: &[
-        Variant::on(ONE, |round| fill(round, one)),
-        Variant::on(MINORITY, |round| fill(round, minority)),
-        Variant::on(LEADERS, |round| fill(round, primaries)),
+        Variant::on(Targets::One, |round| fill(round, one)),
+        Variant::on(Targets::Minority, |round| fill(round, minority)),
+        Variant::on(Targets::Leaders, |round| fill(round, primaries)),
     ],
 };
 
@@ -35,10 +36,6 @@ const SHAPES: [(Shape, u32); 2] = [(Shape::One, 3), (Shape::All, 3)];
 pub(super) struct FullDisks;
 
 impl Package for FullDisks {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             name: "full disk",
@@ -64,7 +61,7 @@ impl Package for FullDisks {
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
-        match actions.selected_variant() {
+        match actions.family.selected_variant() {
             None => actions.add_shapes(Kind::DiskError, Action::Aimed, &SHAPES),
             Some(_) => actions.add_variants(Kind::DiskError),
         }

@@ -7,27 +7,26 @@ use tribunal_histories::NodeId;
 use super::Package;
 use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
 use crate::plan::nemesis::context::NemesisContext;
-use crate::plan::nemesis::family::{Family, PickNodes, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{
-    ALL, LEADERS, MAJORITY, MINORITY, ONE, all, majority, minority, one, primaries,
-};
+use crate::plan::nemesis::targets::{Targets, all, majority, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Kill,
     name: "kill",
     needs: &[Capability::Kill],
     strikes: &["kill"],
     about: "Kills processes, and restarts each after a random time. Everything that they wrote is kept, even if it was \
             not synced (`disk` loses that). Finds nodes that forget what they had only in memory.",
     variants: &[
-        Variant::on(ONE, |round| kill(round, one)),
-        Variant::on(MINORITY, |round| kill(round, minority)),
-        Variant::on(MAJORITY, |round| kill(round, majority)),
-        Variant::on(ALL, |round| kill(round, all)),
-        Variant::on(LEADERS, |round| kill(round, primaries)),
+        Variant::on(Targets::One, |round| kill(round, one)),
+        Variant::on(Targets::Minority, |round| kill(round, minority)),
+        Variant::on(Targets::Majority, |round| kill(round, majority)),
+        Variant::on(Targets::All, |round| kill(round, all)),
+        Variant::on(Targets::Leaders, |round| kill(round, primaries)),
     ],
 };
 
@@ -49,17 +48,14 @@ pub(super) fn crash(round: &mut RoundContext<'_>, target: PickNodes, loss: DiskL
     restarts
 }
 
-pub(crate) const RESTART: &str = "restart";
+/// The name of the end of a kill, and the [cause](FaultKind::cause) of kills.
+pub const RESTART: &str = "restart";
 
 const SHAPES: [(Shape, u32); 3] = [(Shape::One, 6), (Shape::Several, 1), (Shape::All, 3)];
 
 pub(super) struct Kills;
 
 impl Package for Kills {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             end: Some(RESTART),
@@ -108,9 +104,9 @@ impl Package for Kills {
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
-        match actions.selected_variant() {
+        match actions.family.selected_variant().map(|it| it.targets) {
             None => actions.add_shapes(Kind::Crash, Action::Kill, &SHAPES),
-            Some("one") => actions.add_shapes(Kind::Crash, Action::Kill, &ONE_NODE),
+            Some(Some(Targets::One)) => actions.add_shapes(Kind::Crash, Action::Kill, &ONE_NODE),
             Some(_) => actions.add_variants(Kind::Crash),
         }
     }

@@ -4,12 +4,13 @@
 //! one until its sender leads for the second time.
 
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Late,
     name: "late",
     needs: &[Capability::Late],
     strikes: &["late copies"],
@@ -35,10 +36,6 @@ fn copy(round: &mut RoundContext<'_>, lowest_ppm: u32, highest_ppm: u32) -> Plan
 pub(super) struct LateCopies;
 
 impl Package for LateCopies {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             name: "late copies",

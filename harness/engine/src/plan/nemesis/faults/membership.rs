@@ -8,17 +8,17 @@ use tribunal_histories::NodeSet;
 
 use super::Package;
 use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
-use crate::plan::nemesis::added::add;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::effect::Effect;
-use crate::plan::nemesis::family::{Family, Plan, PlanRound, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, MemberChange, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
-use crate::plan::nemesis::targets::PRIMARIES;
+use crate::plan::nemesis::targets::Targets;
 
 pub const MEMBERSHIP: &str = "membership";
 
-pub(in crate::plan::nemesis) static FAMILY: Family = Family {
+pub static MEMBERSHIP_FAMILY: Family = Family {
+    kind: FamilyKind::Membership,
     name: MEMBERSHIP,
     about: "Adds, removes and replaces members as [membership] describes, while other faults go on. Finds overlapping \
             changes, forgotten configurations, and removed leaders that keep answering. Only for servers.",
@@ -47,7 +47,7 @@ pub(in crate::plan::nemesis) static FAMILY: Family = Family {
             }
         }),
         variant(
-            PRIMARIES,
+            Targets::Leaders.name(),
             "the leader leaves, and it or a spare joins",
             |round| {
                 let leaders = NodeSet::from_iter(round.context.leaders.iter().copied());
@@ -62,7 +62,8 @@ pub(in crate::plan::nemesis) static FAMILY: Family = Family {
                 );
                 exchange(leaving, joining, round.duration_us, &mut round.draw)
             },
-        ),
+        )
+        .hitting(Targets::Leaders),
         variant("several", "several members leave at once", |round| {
             let count = 2 + round
                 .draw
@@ -78,8 +79,7 @@ const fn variant(
     about: &'static str,
     plan: fn(&mut RoundContext<'_>) -> Plan,
 ) -> Variant {
-    let plan = PlanRound::Members(plan);
-    Variant { name, about, plan }
+    Variant::of(name, about, PlanRound::Members(plan))
 }
 
 /// Returns the nodes at which a round is aimed, or else some of the candidates.
@@ -98,6 +98,8 @@ fn some(candidates: NodeSet, count: usize, draw: &mut Draw) -> NodeSet {
 }
 
 impl MemberChange {
+    pub(in crate::plan::nemesis) const ALL: [Self; 3] = [Self::Add, Self::AddEmpty, Self::Remove];
+
     /// Returns the kind of its events in a history. No subject file can define a fault with such a name.
     pub const fn kind(self) -> &'static str {
         match self {
@@ -140,15 +142,7 @@ pub(in crate::plan::nemesis) fn evict(nodes: NodeSet, duration_us: u64, draw: &m
     exchange(nodes, nodes, duration_us, draw)
 }
 
-pub fn add_membership_family() {
-    add(&FAMILY);
-}
-
 impl Package for MemberChange {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         let effect = if self.is_addition() {
             Effect::MembersAdded
@@ -168,7 +162,7 @@ impl Package for MemberChange {
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
         actions.add_variants(Kind::Operator);
-        if actions.selected_variant().is_none() {
+        if actions.family.is_whole() {
             actions.add(Kind::Operator, Action::Evict, FAMILY_WEIGHT);
         }
     }
@@ -213,7 +207,10 @@ mod tests {
 
     #[test]
     fn the_leader_returns_or_is_replaced() {
-        let variant = FAMILY.variants.iter().find(|it| it.name == PRIMARIES);
+        let variant = MEMBERSHIP_FAMILY
+            .variants
+            .iter()
+            .find(|it| it.is_for_leaders());
         assert_eq!(
             rounds(variant.unwrap(), 2),
             [

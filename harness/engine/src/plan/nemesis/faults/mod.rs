@@ -1,4 +1,4 @@
-//! One module for each family of faults, after the packages of `jepsen.nemesis.combined`.
+//! One module for each family of faults that several runtimes have, after the packages of `jepsen.nemesis.combined`.
 //!
 //! For example, `disk.rs` says all that the engine knows about `kill n2, losing all unsynced writes`:
 //!
@@ -13,20 +13,15 @@
 //! [injects](crate::run::system::inject) it.
 
 mod clock;
-pub(super) mod corruption;
 pub(super) mod disk;
 mod full_disk;
 pub(super) mod kill;
-pub(super) mod late;
+mod late;
 pub(super) mod membership;
 pub(super) mod packet;
 pub(super) mod partition;
 mod pause;
-mod reset;
-pub(super) mod stop;
-mod sync_error;
-pub(super) mod upgrade;
-pub(super) mod user;
+pub(super) mod server;
 mod wipe;
 
 use std::collections::BTreeSet;
@@ -35,9 +30,8 @@ use std::mem::discriminant;
 
 use super::actions::{Actions, Kind};
 use super::context::NemesisContext;
-use super::effect::Effects;
-use super::family::{Family, PlanRound};
-use super::fault::{CorruptionKind, DiskLoss, Fault, MemberChange, ServerFault};
+use super::family::{Family, FamilyKind};
+use super::fault::{DiskLoss, Fault, MemberChange, ServerFault};
 use super::fault_kind::FaultKind;
 use super::node_names::NodeNames;
 
@@ -46,13 +40,6 @@ pub(crate) const DELAY_CAUSE: &str = "delay";
 
 /// The behaviour of a family. Each method gets only the family's own faults and ends. The defaults suit a [`ServerFault`].
 trait Package {
-    fn family(&self) -> &'static Family;
-
-    /// Returns the family and its single variants, if an audit has them only when the user asks for them.
-    fn on_request(&self) -> &'static [Family] {
-        &[]
-    }
-
     /// Returns the kind of a fault. An end has the kind of the fault that it ends.
     fn kind(&self, fault: &Fault) -> FaultKind;
 
@@ -82,11 +69,6 @@ trait Package {
         }
     }
 
-    /// Says why the family's faults had no effect, if the counts show that more of them would not help.
-    fn explain_no_effect(&self, _: &Effects) -> Option<&'static str> {
-        None
-    }
-
     /// Adds the ways in which a search uses the family.
     fn add_actions(&self, actions: &mut Actions<'_>) {
         actions.add_variants(Kind::Noise);
@@ -106,66 +88,23 @@ pub const FAMILIES: &[Family] = &[
     wipe::FAMILY,
 ];
 
-const COMMON: [&dyn Package; FAMILIES.len()] = [
-    &clock::Clocks,
-    &disk::Disks,
-    &full_disk::FullDisks,
-    &kill::Kills,
-    &late::LateCopies,
-    &packet::Packets,
-    &partition::Partitions,
-    &pause::Pauses,
-    &wipe::Wipes,
-];
-
-const OF_SERVERS: &[&dyn Package] = &[
-    &stop::Stops,
-    &upgrade::Upgrades,
-    &MemberChange::Add,
-    &sync_error::SyncErrors,
-    &CorruptionKind::Sector,
-    &reset::Resets,
-];
-
-/// Lists the built-in families that only servers have.
-pub fn server_families() -> impl Iterator<Item = &'static Family> {
-    OF_SERVERS.iter().map(|it| it.family())
-}
-
-/// Lists the families and variants that an audit has only when the user asks for them.
-pub fn families_on_request() -> impl Iterator<Item = &'static Family> {
-    OF_SERVERS.iter().flat_map(|it| it.on_request())
-}
-
-/// Lists the families whose faults had no effect for a known reason, with that reason.
-pub(crate) fn without_effect(
-    effects: &Effects,
-) -> impl Iterator<Item = (&'static str, &'static str)> {
-    OF_SERVERS
-        .iter()
-        .filter_map(|it| Some((it.family().name, it.explain_no_effect(effects)?)))
-}
-
 impl Family {
-    /// Returns whether it injects this built-in fault.
-    pub fn has(&self, fault: ServerFault) -> bool {
-        !self.is_user_defined() && self.strikes.contains(&fault.name())
-    }
-
     pub(super) fn add_actions(&self, actions: &mut Actions<'_>) {
-        if let Some(PlanRound::User(fault, _)) = self.variants.first().map(|it| it.plan) {
-            return fault.add_actions(actions);
-        }
-
-        match COMMON
-            .iter()
-            .chain(OF_SERVERS)
-            .find(|it| it.family().name == self.base_name())
-        {
-            Some(package) => package.add_actions(actions),
-            // A user of the library has put this family together.
-            None => actions.add_variants(Kind::Noise),
-        }
+        let package: &dyn Package = match &self.kind {
+            FamilyKind::Clock => &clock::Clocks,
+            FamilyKind::Disk => &disk::Disks,
+            FamilyKind::FullDisk => &full_disk::FullDisks,
+            FamilyKind::Kill => &kill::Kills,
+            FamilyKind::Late => &late::LateCopies,
+            FamilyKind::Packet => &packet::Packets,
+            FamilyKind::Partition => &partition::Partitions,
+            FamilyKind::Pause => &pause::Pauses,
+            FamilyKind::Wipe => &wipe::Wipes,
+            FamilyKind::Membership => &MemberChange::Add,
+            FamilyKind::Server(spec) => spec,
+            FamilyKind::User(fault) => fault,
+        };
+        package.add_actions(actions);
     }
 }
 
@@ -196,13 +135,9 @@ impl Fault {
             Self::DiskSlow { .. } | Self::DiskFast => &disk::Disks,
             Self::DiskFull { .. } | Self::DiskSpace => &full_disk::FullDisks,
             Self::Server { fault, .. } | Self::ServerEnd(fault) => match fault {
-                ServerFault::User(fault) => fault,
-                ServerFault::Corruption(kind) => kind,
+                ServerFault::User(fault) | ServerFault::Stored(fault) => fault,
+                ServerFault::BuiltIn(spec) => spec,
                 ServerFault::Members(change) => change,
-                ServerFault::Reset => &reset::Resets,
-                ServerFault::Stop => &stop::Stops,
-                ServerFault::SyncError => &sync_error::SyncErrors,
-                ServerFault::Upgrade => &upgrade::Upgrades,
             },
         }
     }
@@ -216,6 +151,14 @@ impl Fault {
     pub fn name(&self) -> &'static str {
         let kind = self.kind();
         kind.end.filter(|_| self.is_end()).unwrap_or(kind.name)
+    }
+
+    /// Returns the name under which it is claimed and counted: `corruption` for any damage to a file.
+    pub fn family_name(&self) -> &'static str {
+        match self.server_fault() {
+            Some(ServerFault::BuiltIn(spec)) => spec.family_name(),
+            _ => self.kind().family,
+        }
     }
 
     /// Returns the event that ends this fault, if it has one.

@@ -3,12 +3,13 @@
 use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Action, Actions, Kind};
 use crate::plan::nemesis::effect::Effect;
-use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, PacketRates};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Packet,
     name: "packet",
     needs: &[Capability::Packet],
     strikes: &["packet"],
@@ -72,10 +73,6 @@ fn disturb(round: &mut RoundContext<'_>, highest_ppm: [u32; 3], delay_us_max: u6
 pub(super) struct Packets;
 
 impl Package for Packets {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             end: Some("packet calm"),
@@ -98,7 +95,7 @@ impl Package for Packets {
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
         actions.add_variants(Kind::Noise);
-        if actions.selected_variant().is_none() {
+        if actions.family.is_whole() {
             actions.add(Kind::HeldConnection, Action::Hold, 1);
         }
     }

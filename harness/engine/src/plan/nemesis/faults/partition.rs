@@ -5,15 +5,16 @@ use tribunal_histories::NodeId;
 use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
 use crate::plan::nemesis::effect::Effect;
-use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
 use crate::plan::nemesis::grudge::Grudge;
 use crate::plan::nemesis::node_names::NodeNames;
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{PRIMARIES, minority, primaries};
+use crate::plan::nemesis::targets::{Targets, minority, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Partition,
     name: "partition",
     needs: &[Capability::Partition],
     strikes: &["partition"],
@@ -22,7 +23,8 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     variants: &[
         Variant::new("one", "one node is cut off from all others", |round| {
             split(round, 1)
-        }),
+        })
+        .hitting(Targets::One),
         Variant::new(
             "halves",
             "two halves; neither has a majority if the number of nodes is even",
@@ -38,7 +40,8 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
                 let count = minority(round).len();
                 split(round, count)
             },
-        ),
+        )
+        .hitting(Targets::Minority),
         Variant::new(
             "majorities-ring",
             "every node sees a majority, but no two see the same one",
@@ -55,7 +58,7 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
             },
         ),
         Variant::new(
-            PRIMARIES,
+            Targets::Leaders.name(),
             "the leader is cut off from all others, or any node if there is no leader",
             |round| {
                 let alone = primaries(round);
@@ -64,7 +67,8 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
                 let grudge = Grudge::between(&nodes, |at, from| is_alone(at) || is_alone(from));
                 round.lasting(Fault::Partition(grudge), Fault::Heal)
             },
-        ),
+        )
+        .hitting(Targets::Leaders),
         Variant::new(
             "one-way",
             "some nodes do not receive messages from the others, but can send to them",
@@ -127,10 +131,6 @@ const SHAPES: [(Shape, u32); 5] = [
 pub(super) struct Partitions;
 
 impl Package for Partitions {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             end: Some("heal"),
@@ -153,12 +153,12 @@ impl Package for Partitions {
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
-        match actions.selected_variant() {
+        match actions.family.selected_variant().map(|it| it.targets) {
             None => {
                 actions.add_shapes(Kind::Partition, Action::Cut, &SHAPES);
                 actions.add(Kind::HeldConnection, Action::Hold, 1);
             }
-            Some("one") => actions.add_shapes(Kind::Partition, Action::Cut, &ONE_NODE),
+            Some(Some(Targets::One)) => actions.add_shapes(Kind::Partition, Action::Cut, &ONE_NODE),
             Some(_) => actions.add_variants(Kind::Partition),
         }
     }

@@ -3,26 +3,25 @@
 use super::{DELAY_CAUSE, Package};
 use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
 use crate::plan::nemesis::context::NemesisContext;
-use crate::plan::nemesis::family::{Family, PickNodes, Plan, RoundContext, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{
-    ALL, LEADERS, MAJORITY, MINORITY, ONE, all, majority, minority, one, primaries,
-};
+use crate::plan::nemesis::targets::{Targets, all, majority, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Pause,
     name: "pause",
     needs: &[Capability::Pause],
     strikes: &["pause"],
     about: "Pauses and resumes processes, as SIGSTOP and SIGCONT do. A resumed process does not know that \
             time has passed. Finds leaders that were replaced during a pause, and still answer from memory.",
     variants: &[
-        Variant::on(ONE, |round| pause(round, one)),
-        Variant::on(MINORITY, |round| pause(round, minority)),
-        Variant::on(MAJORITY, |round| pause(round, majority)),
-        Variant::on(ALL, |round| pause(round, all)),
-        Variant::on(LEADERS, |round| pause(round, primaries)),
+        Variant::on(Targets::One, |round| pause(round, one)),
+        Variant::on(Targets::Minority, |round| pause(round, minority)),
+        Variant::on(Targets::Majority, |round| pause(round, majority)),
+        Variant::on(Targets::All, |round| pause(round, all)),
+        Variant::on(Targets::Leaders, |round| pause(round, primaries)),
     ],
 };
 
@@ -40,10 +39,6 @@ const FREEZE_WEIGHT: u32 = 10;
 pub(super) struct Pauses;
 
 impl Package for Pauses {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, _: &Fault) -> FaultKind {
         FaultKind {
             end: Some("resume"),
@@ -68,13 +63,13 @@ impl Package for Pauses {
     }
 
     fn add_actions(&self, actions: &mut Actions<'_>) {
-        match actions.selected_variant() {
+        match actions.family.selected_variant().map(|it| it.targets) {
             None => {
                 actions.add_shapes(Kind::Pause, Action::Aimed, &SHAPES);
                 actions.add(Kind::Pause, Action::Freeze, FREEZE_WEIGHT);
                 actions.add(Kind::HeldThread, Action::Hold, 1);
             }
-            Some("one") => actions.add_shapes(Kind::Pause, Action::Aimed, &ONE_NODE),
+            Some(Some(Targets::One)) => actions.add_shapes(Kind::Pause, Action::Aimed, &ONE_NODE),
             Some(_) => actions.add_variants(Kind::Pause),
         }
     }

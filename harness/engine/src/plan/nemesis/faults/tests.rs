@@ -5,7 +5,20 @@ use tribunal_histories::NodeId;
 use super::*;
 use crate::plan::nemesis::recorded::is_end_name;
 use crate::plan::nemesis::tests::{context, nodes};
-use crate::plan::nemesis::{Grudge, OwnFault};
+use crate::plan::nemesis::{FaultSpec, Grudge, OwnFault, ServerFaults};
+
+static STOP: FaultSpec = FaultSpec {
+    name: "stop",
+    takes_nodes_down: true,
+    ..FaultSpec::DEFAULT
+};
+static BUILT_IN: ServerFaults = ServerFaults(&[&STOP]);
+
+fn reread(fault: &Fault) -> Fault {
+    let mut read = serde_json::from_str(&serde_json::to_string(fault).unwrap()).unwrap();
+    BUILT_IN.resolve(&mut read);
+    read
+}
 
 #[test]
 fn nodes_can_be_named_from_zero() {
@@ -72,21 +85,16 @@ fn wiped_nodes_stay_a_minority() {
 
 #[test]
 fn faults_of_servers_keep_their_stored_form() {
-    let stop = ServerFault::Stop.at(nodes(&[1]));
+    let stop = STOP.fault().at(nodes(&[1]));
     let stored = serde_json::to_string(&[stop.clone(), stop.end().unwrap()]).unwrap();
     assert_eq!(
         stored,
         r#"[{"Own":{"fault":"stop","nodes":[1]}},{"OwnOver":{"fault":"stop"}}]"#
     );
 
-    for name in server_families().flat_map(|it| it.strikes) {
-        let stored = format!(r#"{{"Own":{{"fault":"{name}","nodes":[0]}}}}"#);
-        let fault: Fault = serde_json::from_str(&stored).unwrap();
-        assert!(
-            ServerFault::BUILT_IN.contains(&fault.server_fault().unwrap()),
-            "{name}"
-        );
-        assert_eq!(serde_json::to_string(&fault).unwrap(), stored);
+    let changes = MemberChange::ALL.map(|it| ServerFault::Members(it).at(nodes(&[0])));
+    for fault in changes.iter().chain([&stop]) {
+        assert_eq!(reread(fault), *fault);
     }
 }
 
@@ -96,8 +104,8 @@ fn the_name_of_a_user_defined_fault_means_nothing() {
         nodes: nodes(&[0]),
         loss: DiskLoss::Nothing,
     };
-    for name in ["restart", "upgrade", "corruption"] {
-        let fault = ServerFault::User(OwnFault::named(name)).at(nodes(&[0]));
+    for name in [OwnFault::named("restart"), OwnFault::shadowing("stop")] {
+        let fault = ServerFault::User(name).at(nodes(&[0]));
 
         assert!(!fault.is_end() && !fault.ends(&kill), "{name}");
         assert!(
@@ -110,7 +118,6 @@ fn the_name_of_a_user_defined_fault_means_nothing() {
             "{name}"
         );
 
-        let stored = serde_json::to_string(&fault).unwrap();
-        assert_eq!(serde_json::from_str::<Fault>(&stored).unwrap(), fault);
+        assert_eq!(reread(&fault), fault);
     }
 }

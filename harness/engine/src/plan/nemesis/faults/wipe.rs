@@ -3,13 +3,14 @@
 use super::Package;
 use super::kill::{Kills, RESTART, crash};
 use crate::plan::nemesis::context::NemesisContext;
-use crate::plan::nemesis::family::{Family, Variant};
+use crate::plan::nemesis::family::{Family, FamilyKind, Variant};
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
-use crate::plan::nemesis::targets::{LEADERS, MINORITY, ONE, minority, one, primaries};
+use crate::plan::nemesis::targets::{Targets, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
+    kind: FamilyKind::Wipe,
     name: "wipe",
     needs: &[Capability::Kill, Capability::Wipe],
     strikes: &["kill"],
@@ -17,19 +18,19 @@ pub(in crate::plan::nemesis) const FAMILY: Family = Family {
             forgotten its promises and votes, and must not act as if it had never made any. Only for systems that \
             claim to survive this. (After Paxos Made Live, Chandra and others, PODC 2007, §5.1.)",
     variants: &[
-        Variant::on(ONE, |round| crash(round, one, DiskLoss::Disk)),
-        Variant::on(MINORITY, |round| crash(round, minority, DiskLoss::Disk)),
-        Variant::on(LEADERS, |round| crash(round, primaries, DiskLoss::Disk)),
+        Variant::on(Targets::One, |round| crash(round, one, DiskLoss::Disk)),
+        Variant::on(Targets::Minority, |round| {
+            crash(round, minority, DiskLoss::Disk)
+        }),
+        Variant::on(Targets::Leaders, |round| {
+            crash(round, primaries, DiskLoss::Disk)
+        }),
     ],
 };
 
 pub(super) struct Wipes;
 
 impl Package for Wipes {
-    fn family(&self) -> &'static Family {
-        &FAMILY
-    }
-
     fn kind(&self, fault: &Fault) -> FaultKind {
         FaultKind {
             family: FAMILY.name,

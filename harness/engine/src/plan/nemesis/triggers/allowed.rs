@@ -1,21 +1,16 @@
 //! The faults that a test allows.
 
+use std::collections::BTreeSet;
+
 use tribunal_core::draw::Draw;
 
 use super::timers::Timers;
 use crate::plan::ablation::Technique;
-use crate::plan::nemesis::family::{Family, Variant};
-use crate::plan::nemesis::fault::DiskLoss;
+use crate::plan::nemesis::family::{Family, FamilyKind, Variant};
+use crate::plan::nemesis::fault::{DiskLoss, ServerFault};
 use crate::plan::nemesis::members::Members;
 use crate::plan::nemesis::pace::SHORTEST_US;
-
-/// The names of the variants of `disk` that are power failures.
-const LOSSES: [(&str, DiskLoss); 4] = [
-    ("lose", DiskLoss::All),
-    ("suffix", DiskLoss::Suffix),
-    ("torn", DiskLoss::Torn),
-    ("reorder", DiskLoss::Reorder),
-];
+use crate::plan::nemesis::targets::Targets;
 
 /// A family with its allowed variants.
 pub(super) type AllowedFamily = (&'static Family, Vec<&'static Variant>);
@@ -112,25 +107,39 @@ impl AllowedFaults {
         }
     }
 
-    /// Returns whether a built-in family is selected as a whole.
-    pub(crate) fn has(&self, name: &str) -> bool {
-        let mut families = self.families.iter();
-        families.any(|(family, _)| family.name == name && !family.is_user_defined())
+    /// Returns whether a family is selected as a whole.
+    pub(crate) fn has(&self, kind: FamilyKind) -> bool {
+        self.name_of(kind).is_some()
     }
 
-    /// Returns whether a built-in family, or a selected variant of it, may hit any single node.
-    pub(crate) fn can_hit_one(&self, name: &str) -> bool {
-        let has_variant = |variant| self.has(&format!("{name}:{variant}"));
-        let has_minority =
-            has_variant("minority") || name == "partition" && has_variant("majority");
-        self.has(name) || has_variant("one") || has_minority && self.nodes > 2
+    /// Returns the name of a family that is selected as a whole.
+    pub(super) fn name_of(&self, kind: FamilyKind) -> Option<&'static str> {
+        let mut families = self.families.iter().map(|it| it.0);
+        Some(families.find(|it| it.kind == kind && it.is_whole())?.name)
+    }
+
+    /// Returns whether a family, or a selected variant of it, may hit any single node.
+    pub(crate) fn can_hit_one(&self, kind: FamilyKind) -> bool {
+        let mut families = self.families.iter().filter(|it| it.0.kind == kind);
+        families.any(|(family, _)| match family.selected_targets() {
+            Some(Targets::One) => true,
+            Some(Targets::Minority) => self.nodes > 2,
+            _ => family.is_whole(),
+        })
+    }
+
+    /// Returns a fault that may reset the connections of any single node.
+    pub(super) fn reset_of_one(&self) -> Option<ServerFault> {
+        let mut specs = self.families.iter().filter_map(|it| it.0.spec());
+        let reset =
+            specs.find(|it| it.resets_connections && self.can_hit_one(FamilyKind::Server(it)));
+        Some(reset?.fault())
     }
 
     /// Returns whether a minority can be taken away while clients go on.
     pub(super) fn can_rotate(&self) -> bool {
-        let has_outages = ["partition", "pause", "kill"]
-            .iter()
-            .any(|it| self.can_hit_one(it));
+        let outages = [FamilyKind::Partition, FamilyKind::Pause, FamilyKind::Kill];
+        let has_outages = outages.into_iter().any(|it| self.can_hit_one(it));
         // A cold run must have each family that the user has named, and the minority would use up `down_max`.
         let needs_room =
             self.needs_all && self.time_scale_us.is_none() && self.down_max < self.nodes;
@@ -143,7 +152,10 @@ impl AllowedFaults {
 
     /// Returns the size of the largest minority of this many members that may be away.
     pub(super) fn minority_of(&self, members: usize) -> usize {
-        let is_for_one = self.families.iter().any(|it| it.0.name.ends_with(":one"));
+        let is_for_one = self
+            .families
+            .iter()
+            .any(|it| it.0.selected_targets() == Some(Targets::One));
         let most = if is_for_one { 1 } else { self.down_max };
         (members.saturating_sub(1) / 2).min(most).max(1)
     }
@@ -155,7 +167,7 @@ impl AllowedFaults {
     /// Draws what the disks lose in a crash of all nodes. Returns `None` if there may be no such crash.
     pub(crate) fn crash_of_all(&self, rng: &mut Draw) -> Option<DiskLoss> {
         let mut losses = self.losses();
-        losses.extend(self.has("kill").then_some(DiskLoss::Nothing));
+        losses.extend(self.has(FamilyKind::Kill).then_some(DiskLoss::Nothing));
         (!losses.is_empty()).then(|| *rng.pick(&losses))
     }
 
@@ -173,14 +185,8 @@ impl AllowedFaults {
     }
 
     pub(crate) fn losses(&self) -> Vec<DiskLoss> {
-        let disks = self
-            .families
-            .iter()
-            .filter(|(family, _)| family.base_name() == "disk");
-        let variants: Vec<_> = disks.flat_map(|(_, variants)| variants).collect();
-        let losses = LOSSES
-            .iter()
-            .filter(|(name, _)| variants.iter().any(|it| it.name == *name));
-        losses.map(|(_, loss)| *loss).collect()
+        let variants = self.families.iter().flat_map(|(_, variants)| variants);
+        let losses = BTreeSet::from_iter(variants.filter_map(|it| it.loss()));
+        losses.into_iter().collect()
     }
 }

@@ -17,6 +17,7 @@ use super::outage_limit::OutageLimit;
 use super::rounds::Round;
 use super::victim::QUICK_RESTART_US;
 use crate::plan::ablation::Technique;
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Plan, delayed};
 use crate::plan::nemesis::fault::DiskLoss;
@@ -412,7 +413,7 @@ impl CaseLane {
             ..
         } = self.case;
         let can_cut = run.only.is_none()
-            && run.allowed.has("partition")
+            && run.allowed.has(FamilyKind::Partition)
             && run.allowed.uses(Technique::BareMajority);
         let mut round = run.round(&fault, node, length, context);
         if tears {

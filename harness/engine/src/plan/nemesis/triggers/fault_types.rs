@@ -5,10 +5,12 @@
 
 use super::allowed::AllowedFaults;
 use crate::plan::ablation::Technique;
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::actions::Actions;
 pub(super) use crate::plan::nemesis::actions::{Action, Kind};
 use crate::plan::nemesis::family::Family;
 use crate::plan::nemesis::fault_kind::OutageKind;
+use crate::plan::nemesis::faults::disk::SLOW_DISK;
 use crate::plan::nemesis::shape::Shape;
 
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +47,7 @@ impl AllowedFaults {
             let mut actions = Actions {
                 family,
                 variants,
-                may_partition: self.nodes > 1 && self.has("partition"),
+                may_partition: self.nodes > 1 && self.has(FamilyKind::Partition),
                 list: Vec::new(),
             };
             family.add_actions(&mut actions);
@@ -69,9 +71,9 @@ impl AllowedFaults {
             .fault_types()
             .into_iter()
             .filter(|it| !matches!(it.action, Action::Hold | Action::Freeze));
-        let name = |it: &FaultType| match it.family.base_name() {
-            "disk" if it.kind == Kind::Noise => "disk:slow",
-            name => name,
+        let name = |it: &FaultType| match (it.family.kind, it.kind) {
+            (FamilyKind::Disk, Kind::Noise) => SLOW_DISK,
+            _ => it.family.base_name(),
         };
         types.map(|it| (name(&it), it.shape())).collect()
     }
@@ -91,7 +93,7 @@ impl AllowedFaults {
         let nodes = self.nodes;
         match (fault.action, fault.shape()) {
             (Action::Hold, _) => self.has_aimed,
-            (Action::Freeze | Action::Evict, _) => nodes > 1 && self.has("partition"),
+            (Action::Freeze | Action::Evict, _) => nodes > 1 && self.has(FamilyKind::Partition),
             (Action::Cut(_), _) if nodes == 1 => false,
             (_, None | Some(Shape::One)) => true,
             (_, Some(Shape::All)) => nodes > 1 && nodes <= self.down_max,

@@ -7,6 +7,7 @@ use tribunal_core::draw::Draw;
 
 use super::allowed::AllowedFaults;
 use super::fault_types::Kind;
+use crate::plan::nemesis::FamilyKind;
 
 /// The order in which families get a run of their own.
 const ORDER: [Kind; 6] = [
@@ -40,10 +41,10 @@ impl AllowedFaults {
 
     /// Draws one family for the outages of a rotation, and at most one other. Neither restarts a node.
     pub(super) fn families_without_restarts(&self, rng: &mut Draw) -> Option<Vec<&'static str>> {
-        let outage = ["partition", "pause"]
+        let outage = [FamilyKind::Partition, FamilyKind::Pause]
             .into_iter()
-            .find(|it| self.can_hit_one(it))?;
-        let of_outage = self.families.iter().filter(|it| it.0.base_name() == outage);
+            .find(|it| self.can_hit_one(*it))?;
+        let of_outage = self.families.iter().filter(|it| it.0.kind == outage);
 
         let mut others = self.families_of(&[Kind::Operator]);
         if others.is_empty() {

@@ -28,6 +28,7 @@ use super::profiles::{
 use super::rotation::{Rotation, RoundScript};
 use crate::plan::ablation::Technique;
 use crate::plan::choices::{SeedChoices, is_narrow_rotation};
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::context::{NemesisContext, Outcome};
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
 use crate::plan::nemesis::fault::{Fault, PacketRates};
@@ -191,10 +192,10 @@ impl OverlappingLanes {
                 self.plan_upgrade(family, now_us);
             }
             if allowed.nodes > 1
-                && allowed.has("packet")
+                && allowed.has(FamilyKind::Packet)
                 && rng.chance(self.profile.slow_network_ppm)
             {
-                types.retain(|it| it.family.name != "packet");
+                types.retain(|it| !(it.family.kind == FamilyKind::Packet && it.family.is_whole()));
                 self.slow_network = Some(SlowNetwork {
                     delay_us_max: log_uniform(rng, scale_us / 16, scale_us / 2),
                     due_us: now_us.max(scale_us),

@@ -9,6 +9,7 @@ use super::cases::{Cases, Length, Mix, Role, Start};
 use super::fault_types::Kind;
 use crate::plan::ablation::Technique;
 use crate::plan::choices::{SeedChoices, earlier_in_block};
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::stream::Stream;
 
@@ -94,15 +95,19 @@ impl AllowedFaults {
             return Vec::new();
         }
 
-        let mut runs = Vec::from_iter(self.single_families().into_iter().map(
-            |family| match family {
-                "pause" | "partition" if self.can_rotate() => (family, &SIMPLE_ROTATION),
-                _ => (family, &SIMPLE),
-            },
-        ));
-        if self.has("partition") && self.nodes >= 3 {
+        let (partition, pause) = (
+            self.name_of(FamilyKind::Partition),
+            self.name_of(FamilyKind::Pause),
+        );
+        let run = |family| {
+            let rotates = [partition, pause].contains(&Some(family)) && self.can_rotate();
+            (family, if rotates { &SIMPLE_ROTATION } else { &SIMPLE })
+        };
+
+        let mut runs = Vec::from_iter(self.single_families().into_iter().map(run));
+        if let Some(partition) = partition.filter(|_| self.nodes >= 3) {
             for (place, profile) in [(2, &LONG_PARTIAL_CUTS), (4, &LEASES)] {
-                runs.insert(place.min(runs.len()), ("partition", profile));
+                runs.insert(place.min(runs.len()), (partition, profile));
             }
         }
         runs
@@ -118,6 +123,12 @@ impl AllowedFaults {
     /// Returns the only family of a seed.
     pub(crate) fn single_family(&self, seed: u64) -> Option<&'static str> {
         self.simple_run(seed).map(|it| it.0)
+    }
+
+    /// Returns whether a seed has only this family, as a whole.
+    pub(crate) fn has_only(&self, kind: FamilyKind, seed: u64) -> bool {
+        self.single_family(seed)
+            .is_some_and(|only| self.name_of(kind) == Some(only))
     }
 
     fn allows(&self, profile: &FaultProfile) -> bool {

@@ -9,6 +9,7 @@ use super::allowed::AllowedFaults;
 use super::fault_types::{Action, FaultType};
 use super::profiles::CLOCK_JUMP_PPM;
 use super::victim::QUICK_RESTART_US;
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, Plan, RoundContext, Variant, delayed};
 use crate::plan::nemesis::fault::{DiskLoss, Fault};
@@ -60,7 +61,7 @@ impl Round<'_> {
             ]
             .concat(),
             Action::Aimed(shape) => self.aimed(fault.family, shape),
-            Action::Variant(variant) => self.variant(variant),
+            Action::Variant(variant) => self.variant(&variant),
             Action::Hold => Vec::new(),
         }
     }
@@ -163,7 +164,7 @@ impl Round<'_> {
         let (_, first @ (Fault::Partition(_) | Fault::Pause { .. })) = plan.first()? else {
             return None;
         };
-        if !self.allowed.has("clock") || !self.rng.chance(CLOCK_JUMP_PPM) {
+        if !self.allowed.has(FamilyKind::Clock) || !self.rng.chance(CLOCK_JUMP_PPM) {
             return None;
         }
 

@@ -7,6 +7,7 @@ use tribunal_histories::NodeId;
 
 use super::victim::{PlanFault, QUICK_RESTART_US, Victim};
 use crate::plan::nemesis::context::NemesisContext;
+use crate::plan::nemesis::family::FamilyKind::{self, Clock, Disk, Kill, Partition, Pause, Wipe};
 use crate::plan::nemesis::family::{Plan, delayed};
 use crate::plan::nemesis::fault::{DiskLoss, Fault};
 use crate::plan::recipe::{Part, Recipe};
@@ -26,7 +27,7 @@ pub struct StepClass {
 }
 
 /// A fault that a step can trigger, after the families that must all be selected for it.
-type StepFault = (&'static [&'static str], PlanFault);
+type StepFault = (&'static [FamilyKind], PlanFault);
 
 const LOSSES: [DiskLoss; 4] = [
     DiskLoss::All,
@@ -36,10 +37,10 @@ const LOSSES: [DiskLoss; 4] = [
 ];
 
 /// This fault and the next one find the most bugs, so [`FAULTS`] has each twice.
-const ISOLATE_LEADER: StepFault = (&["partition"], |at| at.isolate_leader());
+const ISOLATE_LEADER: StepFault = (&[Partition], |at| at.isolate_leader());
 
 /// Cuts off the leader, and lets another node replace it at once.
-const DEPOSE_LEADER: StepFault = (&["partition", "clock"], |at| {
+const DEPOSE_LEADER: StepFault = (&[Partition, Clock], |at| {
     let mut plan = at.isolate_leader();
     plan.insert(1, (0, at.election()));
     plan
@@ -47,13 +48,13 @@ const DEPOSE_LEADER: StepFault = (&["partition", "clock"], |at| {
 
 /// Stalls a disk until several writes wait, and then loses any of them. A later write may survive without the one that
 /// it depends on.
-const LOSE_OUT_OF_ORDER: StepFault = (&["disk"], |at| {
+const LOSE_OUT_OF_ORDER: StepFault = (&[Disk], |at| {
     let crash = crash([at.node], DiskLoss::Reorder, QUICK_RESTART_US);
     [at.slow_disk(at.duration_us), delayed(crash, at.duration_us)].concat()
 });
 
 /// Stalls a disk while two other nodes begin elections. The node must act by promises that are not on its disk yet.
-const STALL_ACROSS_ELECTIONS: StepFault = (&["disk", "clock"], |at| {
+const STALL_ACROSS_ELECTIONS: StepFault = (&[Disk, Clock], |at| {
     let (nodes, delay_us) = (BTreeSet::from([at.node]), 2 * at.duration_us);
     vec![
         (0, Fault::DiskSlow { nodes, delay_us }),
@@ -67,32 +68,30 @@ const STALL_ACROSS_ELECTIONS: StepFault = (&["disk", "clock"], |at| {
 const FAULTS: &[StepFault] = &[
     LOSE_OUT_OF_ORDER,
     STALL_ACROSS_ELECTIONS,
-    (&["kill"], |at| {
+    (&[Kill], |at| {
         crash([at.node], DiskLoss::Nothing, QUICK_RESTART_US)
     }),
-    (&["disk"], |at| {
-        crash([at.node], at.loss(), QUICK_RESTART_US)
-    }),
-    (&["disk"], |at| crash([at.node], at.loss(), at.duration_us)),
-    (&["disk"], |at| {
+    (&[Disk], |at| crash([at.node], at.loss(), QUICK_RESTART_US)),
+    (&[Disk], |at| crash([at.node], at.loss(), at.duration_us)),
+    (&[Disk], |at| {
         crash(NodeId::all(at.context.nodes), at.loss(), QUICK_RESTART_US)
     }),
-    (&["wipe"], |at| {
+    (&[Wipe], |at| {
         crash([at.node], DiskLoss::Disk, QUICK_RESTART_US)
     }),
-    (&["partition"], |at| at.isolate()),
-    (&["partition"], |at| at.isolate_with_peer()),
-    (&["partition"], |at| at.block_outgoing()),
+    (&[Partition], |at| at.isolate()),
+    (&[Partition], |at| at.isolate_with_peer()),
+    (&[Partition], |at| at.block_outgoing()),
     ISOLATE_LEADER,
     ISOLATE_LEADER,
     DEPOSE_LEADER,
     DEPOSE_LEADER,
-    (&["kill"], |at| {
+    (&[Kill], |at| {
         crash([at.leader()], DiskLoss::Nothing, at.duration_us)
     }),
-    (&["pause"], |at| at.pause()),
-    (&["clock"], |at| vec![(0, at.election())]),
-    (&["disk"], |at| at.slow_disk(100_000)),
+    (&[Pause], |at| at.pause()),
+    (&[Clock], |at| vec![(0, at.election())]),
+    (&[Disk], |at| at.slow_disk(100_000)),
 ];
 
 fn crash(nodes: impl IntoIterator<Item = NodeId>, loss: DiskLoss, down_us: u64) -> Plan {
@@ -121,9 +120,9 @@ pub struct StepTriggers {
 
 impl StepTriggers {
     /// Returns the triggers of a recipe, or `None` if no fault has only families that may be used.
-    pub fn new(recipe: Recipe, may_use: impl Fn(&str) -> bool) -> Option<Self> {
+    pub fn new(recipe: Recipe, may_use: impl Fn(FamilyKind) -> bool) -> Option<Self> {
         let mut faults: Vec<StepFault> = FAULTS.to_vec();
-        faults.retain(|(families, _)| families.iter().all(|family| may_use(family)));
+        faults.retain(|(families, _)| families.iter().all(|family| may_use(*family)));
 
         let mut rng = Stream::STEP_TRIGGERS.of(recipe.part(Part::Strikes));
         rng.shuffle(&mut faults);

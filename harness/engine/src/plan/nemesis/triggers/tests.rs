@@ -186,6 +186,13 @@ fn consecutive_outages_of_a_node_count_as_one() {
     }
 }
 
+/// Returns the families of the faults of a seed, sorted by name.
+fn families_in(allowed: &AllowedFaults, seed: u64) -> Vec<&'static str> {
+    let faults = run(allowed, seed).into_iter().filter(|it| !it.1.is_end());
+    let families = BTreeSet::from_iter(faults.map(|it| it.1.kind().family));
+    families.into_iter().collect()
+}
+
 #[test]
 fn each_named_family_occurs_in_each_run() {
     let allowed = AllowedFaults {
@@ -194,12 +201,8 @@ fn each_named_family_occurs_in_each_run() {
         ..allowed("kill,partition,pause,clock,packet", 3)
     };
     for seed in 0..32 {
-        let selection = Selection::for_faults(run(&allowed, seed).iter().map(|it| &it.1));
-        assert_eq!(
-            selection.families().len(),
-            5,
-            "seed {seed} has only {selection}"
-        );
+        let families = families_in(&allowed, seed);
+        assert_eq!(families.len(), 5, "seed {seed} has only {families:?}");
     }
 }
 
@@ -329,8 +332,7 @@ fn a_cluster_that_needs_all_nodes_is_healed_unless_the_runtime_insists() {
 #[test]
 fn a_search_begins_with_each_family_alone_and_keeps_runs_without_restarts() {
     let allowed = allowed("partition,kill,pause,packet", 3);
-    let families =
-        |seed| Selection::for_faults(run(&allowed, seed).iter().map(|it| &it.1)).to_string();
+    let families = |seed| families_in(&allowed, seed).join(",");
 
     let alone = Vec::from_iter(
         seeds(&allowed, Technique::Simple)

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, NodeSet};
 
+use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Plan, delayed};
-use crate::plan::nemesis::fault::{DiskLoss, Fault, ServerFault};
+use crate::plan::nemesis::fault::{DiskLoss, Fault};
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::triggers::case_lane::Shared;
@@ -122,10 +123,12 @@ impl RotationRound {
             turn: run.rng.index(nodes.len() * majority.len()),
             ..Self::default()
         };
-        if run.allowed.can_hit_one("reset") && run.rng.chance(RESET_PPM) {
+        if let Some(reset) = run.allowed.reset_of_one()
+            && run.rng.chance(RESET_PPM)
+        {
             round
                 .faults
-                .extend(first.map(|it| (0, ServerFault::Reset.at([it].into()))));
+                .extend(first.map(|it| (0, reset.at([it].into()))));
         }
         round.take_away(run, context);
 
@@ -160,9 +163,9 @@ impl RotationRound {
         } = run;
         let nodes = || self.away.iter().collect();
 
-        let is_cut = allowed.can_hit_one("partition");
+        let is_cut = allowed.can_hit_one(FamilyKind::Partition);
         if is_cut {
-            let is_one_way = allowed.has("partition") && rng.chance(ONE_WAY_PPM);
+            let is_one_way = allowed.has(FamilyKind::Partition) && rng.chance(ONE_WAY_PPM);
             let shape = if is_one_way {
                 *rng.pick(&[Shape::Outgoing, Shape::Incoming])
             } else {
@@ -170,7 +173,7 @@ impl RotationRound {
             };
             // A node with an old list of members may take former ones for a majority.
             let spares = *rng.pick(&[allowed.members.spares, NodeSet::EMPTY]);
-            let side = if allowed.has("partition") {
+            let side = if allowed.has(FamilyKind::Partition) {
                 self.away.or(spares)
             } else {
                 self.away
@@ -179,9 +182,9 @@ impl RotationRound {
                 .push((0, Fault::Partition(shape.cut(side, context.nodes))));
         }
 
-        if allowed.can_hit_one("pause") && (!is_cut || rng.chance(PAUSE_PPM)) {
+        if allowed.can_hit_one(FamilyKind::Pause) && (!is_cut || rng.chance(PAUSE_PPM)) {
             self.faults.push((0, Fault::Pause { nodes: nodes() }));
-        } else if allowed.can_hit_one("kill") && (!is_cut || rng.chance(KILL_PPM)) {
+        } else if allowed.can_hit_one(FamilyKind::Kill) && (!is_cut || rng.chance(KILL_PPM)) {
             self.faults.push((
                 0,
                 Fault::Kill {
@@ -191,7 +194,7 @@ impl RotationRound {
             ));
         }
 
-        if allowed.has("clock") && rng.chance(JUMP_PPM) {
+        if allowed.has(FamilyKind::Clock) && rng.chance(JUMP_PPM) {
             let jump_us = log_uniform(rng, lengths.scale_us, JUMP_SCALES * lengths.scale_us);
             let ahead_us = jump_us.min(allowed.jump_max_us).cast_signed() * rng.pick(&[1, -1, -1]);
             self.faults.push((
@@ -241,8 +244,10 @@ impl RotationRound {
 
         if run.allowed.has_aimed && run.rng.chance(AIMED_CRASH_PPM) {
             let loss = run.losses.get(run.rng.index(run.losses.len())).copied();
-            self.aimed_crash =
-                loss.or(run.allowed.can_hit_one("kill").then_some(DiskLoss::Nothing));
+            self.aimed_crash = loss.or(run
+                .allowed
+                .can_hit_one(FamilyKind::Kill)
+                .then_some(DiskLoss::Nothing));
         }
     }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::RotationRound;
+use crate::plan::nemesis::spec::ServerFaults;
 
 /// Everything that a run needs to rotate without a warm-up. Unlike a timed script, it follows the cluster's progress.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,6 +30,15 @@ pub struct RoundScript {
 }
 
 impl RoundScript {
+    /// Gives their traits to the faults of rounds that were read from a file.
+    #[must_use]
+    pub fn resolved(mut self, faults: ServerFaults) -> Self {
+        for (_, fault) in self.rounds.iter_mut().flat_map(|it| &mut it.faults) {
+            faults.resolve(fault);
+        }
+        self
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.rounds.is_empty() && self.drawn_rounds == 0
     }
