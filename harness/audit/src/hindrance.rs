@@ -5,7 +5,7 @@
 
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::subject::Description;
 use tribunal_histories::{Kind, Process};
@@ -29,7 +29,7 @@ pub(crate) const DENIALS: [&str; 4] = [
 pub(crate) const EXPIRIES: [&str; 4] = ["certificate", "expired", "not yet valid", "x509"];
 
 /// Returns whether a run is invalid only because its system has crashed, complained or stopped working.
-fn has_malfunction(run: &Outcomes) -> bool {
+fn has_malfunction(run: &RunResult) -> bool {
     let Judgement::Invalid { counterexample } = &run.verdict.judgement else {
         return false;
     };
@@ -38,20 +38,20 @@ fn has_malfunction(run: &Outcomes) -> bool {
 }
 
 /// Returns the line of such a failure that has one of these words.
-pub(crate) fn complaint(run: &Outcomes, words: &[&str]) -> Option<String> {
+pub(crate) fn complaint(run: &RunResult, words: &[&str]) -> Option<String> {
     let mut lines = run.verdict.sentences.iter().flat_map(|it| it.lines());
     let line = lines.find(|line| words.iter().any(|it| line.to_lowercase().contains(it)))?;
     has_malfunction(run).then(|| line.trim().to_owned())
 }
 
 /// Makes a run unknown for this reason.
-pub(crate) fn withdraw(run: &mut Outcomes, checker: &str, why: String) {
+pub(crate) fn withdraw(run: &mut RunResult, checker: &str, why: String) {
     run.verdict = Verdict::unknown(checker, why, vec!["the rest of the run".to_owned()]);
     run.violated.clear();
 }
 
 /// Makes a run unknown if its system has not worked after a refusal. A call is harmless if any node has made an update since.
-pub(crate) fn weigh_refusals(run: &mut Outcomes, refusals: &[LateRefusal], subject: &Description) {
+pub(crate) fn weigh_refusals(run: &mut RunResult, refusals: &[LateRefusal], subject: &Description) {
     if !has_malfunction(run) && run.verdict.answer() != Answer::Unknown {
         return;
     }

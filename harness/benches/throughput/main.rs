@@ -184,7 +184,7 @@ fn raft_under_swarm(driver: Driver) -> u64 {
         driver,
         ..Plan::named("raft", "register")
     };
-    let packets = |seed| plan.run(seed, false, &|| false).tally.packets;
+    let packets = |seed| plan.run(seed, false, &|| false).stats.packets;
     (0..SEEDS).map(packets).sum()
 }
 

@@ -7,7 +7,7 @@ use tribunal_audit::relay::capabilities;
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::violated::PROCESSES;
-use tribunal_engine::judge::{Judged, LIVENESS, Outcomes, history_of, holds};
+use tribunal_engine::judge::{Judged, LIVENESS, RunResult, history_of, holds};
 use tribunal_engine::plan::nemesis::{self, MissingCapability, Nemesis};
 use tribunal_engine::run::coverage::Demands;
 use tribunal_engine::run::system::Kill;
@@ -87,7 +87,7 @@ impl Subject for LivePlan {
         Repeat::Never
     }
 
-    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 
@@ -131,8 +131,8 @@ impl Subject for LivePlan {
         judged.parts.insert(0, processes(&cluster, &driven));
         judged.parts.push(check_recovery(&history, &driven));
         let mut outcomes = self.outcomes(seed, history, judged);
-        outcomes.tally = cluster.relay.traffic().into();
-        outcomes.faults = driven.faults;
+        outcomes.stats = cluster.relay.traffic().into();
+        outcomes.coverage = driven.coverage;
         let probes = plan.protocol.probes.iter();
         let noted = probes.filter_map(|probe| Some((*probe, *cluster.notes.get(*probe)?)));
         outcomes.probes.extend(noted);
@@ -140,7 +140,7 @@ impl Subject for LivePlan {
         interference.apply(Observed::new(outcomes, evidence))
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         Artifacts {
             logs: Some(self.directory.join(run.seed.to_string())),
             recording: None,
@@ -160,15 +160,15 @@ impl Subject for LivePlan {
 
 impl LivePlan {
     /// Returns the outcomes of a run, as far as they follow from its history.
-    fn outcomes(&self, seed: u64, history: History, judged: Judged) -> Outcomes {
+    fn outcomes(&self, seed: u64, history: History, judged: Judged) -> RunResult {
         let probes = self.plan.workload.probes.iter();
         let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
         let last_ns = history.events().iter().filter_map(Event::time_ns).max();
-        Outcomes {
+        RunResult {
             violated: judged.violated,
             probes: probes.collect(),
             simulated_us: last_ns.unwrap_or_default() / 1_000,
-            ..Outcomes::new(seed, history, Verdict::merge("run", judged.parts))
+            ..RunResult::new(seed, history, Verdict::merge("run", judged.parts))
         }
     }
 }

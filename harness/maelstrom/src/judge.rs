@@ -10,7 +10,7 @@ use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::judge::evidence::{Evidence, Symptom};
 use tribunal_engine::judge::level::{self, Objects};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, RunStats, history_of, refusals};
+use tribunal_engine::judge::{Judged, RunResult, RunStats, history_of, refusals};
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driven;
@@ -40,8 +40,8 @@ pub struct EndedRun {
     ending: Verdict,
     took_us: u64,
     digest: Digest,
-    tally: RunStats,
-    faults: Coverage,
+    stats: RunStats,
+    coverage: Coverage,
     evidence: Evidence,
 }
 
@@ -85,8 +85,8 @@ impl EndedRun {
             ending,
             took_us,
             digest: world.run_log.digest(),
-            tally: std::mem::take(&mut world.tally),
-            faults: driven.faults,
+            stats: std::mem::take(&mut world.stats),
+            coverage: driven.coverage,
             evidence: std::mem::take(&mut cluster.evidence),
         }
     }
@@ -122,16 +122,16 @@ impl EndedRun {
         judge_availability(plan.availability, &history, &mut judged);
         let probes = plan.world.codec.workload().probes.iter();
         let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
-        let outcomes = Outcomes {
+        let outcomes = RunResult {
             digest: self.digest,
             probes: probes.collect(),
             trace: trace(&judged),
             violated: judged.violated,
-            tally: self.tally,
-            faults: self.faults,
+            stats: self.stats,
+            coverage: self.coverage,
             exercised: events::exercised(&self.evidence).collect(),
             simulated_us: self.took_us,
-            ..Outcomes::new(seed, history, Verdict::merge("run", judged.parts))
+            ..RunResult::new(seed, history, Verdict::merge("run", judged.parts))
         };
 
         // All nodes run the same program, so if one reports events, each must.

@@ -89,9 +89,9 @@ impl ExamPlan {
         stop: &dyn Fn() -> bool,
     ) {
         let world = &mut cluster.world;
-        let (log, tally, has_given_up) = (
+        let (log, stats, has_given_up) = (
             mem::take(&mut world.run_log),
-            mem::take(&mut world.tally),
+            mem::take(&mut world.stats),
             world.has_given_up,
         );
         let (setup, given) = (world.setup.clone(), cluster.input.baseline.clone());
@@ -114,7 +114,7 @@ impl ExamPlan {
         }
 
         let world = &mut cluster.world;
-        (world.run_log, world.tally, world.has_given_up) = (log, tally, has_given_up);
+        (world.run_log, world.stats, world.has_given_up) = (log, stats, has_given_up);
         world.recovery = result;
     }
 

@@ -8,7 +8,7 @@ use tribunal_audit::ending::logs_in;
 use tribunal_audit::world::{JudgedApart, RunInput};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::{Replay, Shrinking};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Promise, convergence};
 use tribunal_engine::plan::nemesis::Selection;
@@ -78,7 +78,7 @@ impl Subject for Plan {
         }
     }
 
-    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 
@@ -113,7 +113,7 @@ impl Subject for Plan {
         let _ = fs::remove_dir_all(self.setup(seed).folder);
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         let level = self.world.config.level();
         let check = HistoryCheck {
             model: self.world.codec.workload().model,

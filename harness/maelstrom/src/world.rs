@@ -73,7 +73,7 @@ pub(super) struct MaelstromWorld {
     pub(super) end: Option<EarlyEnd>,
     /// The messages that were sent since they were last taken from here.
     pub(super) sent: Vec<MessageKey>,
-    pub(super) tally: RunStats,
+    pub(super) stats: RunStats,
     /// True if an operation was not answered in time.
     pub(super) has_given_up: bool,
     pub(super) recovery: ExamResult,
@@ -115,7 +115,7 @@ impl MaelstromWorld {
             clients: vec![Client::default(); setup.config.concurrency],
             end,
             sent: Vec::new(),
-            tally: RunStats::default(),
+            stats: RunStats::default(),
             has_given_up: false,
             recovery: ExamResult::default(),
 
@@ -195,14 +195,14 @@ impl MaelstromWorld {
                 return self.deliver(message);
             }
             Step::Duplicate(message) => {
-                self.tally.packets_duplicated += 1;
+                self.stats.packets_duplicated += 1;
                 // The other copy stays in flight, and can still arrive or be lost.
                 let message = self.in_flight.get(&message.key())?.clone();
                 return self.deliver(message);
             }
             Step::Lose(message) => {
                 self.in_flight.remove(&message.key());
-                self.tally.packets_lost += 1;
+                self.stats.packets_lost += 1;
             }
             Step::Note(_) => {}
         }
@@ -224,7 +224,7 @@ impl MaelstromWorld {
         let has_client = [from, to]
             .iter()
             .any(|end| matches!(end, Endpoint::Client(_)));
-        self.tally.packets_between_nodes += u64::from(!has_client);
+        self.stats.packets_between_nodes += u64::from(!has_client);
         self.sent.push(message.key());
         self.in_flight.insert(message.key(), message);
     }
@@ -245,7 +245,7 @@ impl MaelstromWorld {
     }
 
     fn deliver(&mut self, message: Message) -> Option<Completion> {
-        self.tally.packets += 1;
+        self.stats.packets += 1;
         match message.to {
             Endpoint::Node(node) if self.setup.config.explored => {
                 self.run_alone(node, Input::Deliver(Wire::of(&message)));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject};
 use tribunal_report::exit::Failure;
 
@@ -96,7 +96,7 @@ impl Subject for Exporting<'_> {
         self.plan.repeat()
     }
 
-    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.plan.run(seed, record, stop)
     }
 

@@ -4,7 +4,7 @@ use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::settled::Settled;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::{
-    Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends,
+    Judged, LIVENESS, Operations, RunResult, history_of, holds, judges_ends,
 };
 use tribunal_engine::plan::generator::{Generator, phases, sleep};
 use tribunal_engine::run::orchestrator::Orchestrator;
@@ -72,7 +72,7 @@ pub(crate) fn run(
     let evidence = cluster.evidence();
     let outcomes = judge(plan, &setup, cluster, end, stop);
     Observed {
-        outcomes: Outcomes { seed, ..outcomes },
+        outcomes: RunResult { seed, ..outcomes },
         evidence,
         feedback: coverage.into_feedback(),
     }
@@ -97,7 +97,7 @@ fn judge(
     cluster: Simulation,
     end: End,
     stop: &dyn Fn() -> bool,
-) -> Outcomes {
+) -> RunResult {
     let (simulated_us, healed_at_ns) = (cluster.now_ns() / 1_000, cluster.healed_at_ns());
     let Simulation {
         settings,
@@ -154,7 +154,7 @@ fn judge(
         let header = replay::header(setup, Some(settings.seed), &model, plan.properties);
         replay::trace_of(header, lines, digest, &judged)
     });
-    Outcomes {
+    RunResult {
         seed: settings.seed,
         digest,
         operations: Operations::of(&history),
@@ -162,8 +162,8 @@ fn judge(
         exercised: monitor.map(exercised).unwrap_or_default(),
         violated: judged.violated,
         verdict: Verdict::merge("run", judged.parts),
-        tally: cluster.stats,
-        faults: cluster.orchestrator.coverage(),
+        stats: cluster.stats,
+        coverage: cluster.orchestrator.coverage(),
         probes,
         simulated_us,
         trace,

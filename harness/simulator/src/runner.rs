@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use std::{fmt, iter};
 
 use tribunal_checkers::properties::{self, PropertyInfo};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::plan::nemesis::MissingCapability;
 use tribunal_histories::{Additions, Value};
 use tribunal_protocols::any::{AnyConfig, AnyDatum, Implementation, implementation, renamed};
@@ -44,7 +44,7 @@ pub trait SeededSystem: Sync + fmt::Debug {
     fn check(&self, plan: &Plan) -> Result<(), PlanError>;
 
     /// Runs a seed. With `record`, the outcome has a trace, which can be read and compared.
-    fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes;
+    fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult;
 }
 
 /// An operation needs steps, and this protocol has none.
@@ -182,7 +182,7 @@ impl Runner {
     }
 
     /// Runs a seed. With `record`, the outcome has a trace.
-    pub fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    pub fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         match self.execution {
             Execution::Steps(protocol) => {
                 run::run(protocol, plan, seed, record, &mut None, stop).outcomes

@@ -15,7 +15,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tribunal_engine::investigate::finding::SmallerRun;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::plan::nemesis::{FAMILIES, Selection};
 use tribunal_engine::search::sweep::{Options, sweep};
 use tribunal_engine::subject::Subject;
@@ -37,9 +37,9 @@ const SEEDS_TRIED: u64 = 32;
 /// with a trace. When the budget ends, returns the smallest run so far.
 pub(crate) fn smaller(
     plan: &Plan,
-    outcomes: &Outcomes,
+    outcomes: &RunResult,
     Budget { work_max, stop, .. }: Budget<'_>,
-) -> Option<(SmallerRun, Outcomes)> {
+) -> Option<(SmallerRun, RunResult)> {
     let first = with_drawn_fields(plan, outcomes);
     let mut smallest: Option<(Plan, u64)> = None;
     let mut tried = 0;
@@ -98,7 +98,11 @@ pub(crate) fn smaller(
 
 /// Runs the seeds of a plan. Returns the seed with the fewest events among those that fail like `like`. `is_over` is
 /// called with the number of events of each run, and can end the search.
-fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut(u64) -> bool) -> Option<u64> {
+fn failing_seed(
+    plan: &Plan,
+    like: &RunResult,
+    mut is_over: impl FnMut(u64) -> bool,
+) -> Option<u64> {
     let seeds = like.seed..like.seed.saturating_add(SEEDS_TRIED);
     let mut failing = Vec::new();
     sweep(
@@ -108,11 +112,11 @@ fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut(u64) -> bo
         &mut |ended, _| {
             if let Ok(outcomes) = &ended.outcomes
                 && outcomes.violated == like.violated
-                && outcomes.tally.events < like.tally.events
+                && outcomes.stats.events < like.stats.events
             {
-                failing.push((outcomes.tally.events, outcomes.seed));
+                failing.push((outcomes.stats.events, outcomes.seed));
             }
-            if is_over(ended.outcomes.as_ref().map_or(0, |run| run.tally.events)) {
+            if is_over(ended.outcomes.as_ref().map_or(0, |run| run.stats.events)) {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
@@ -125,7 +129,7 @@ fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut(u64) -> bo
 }
 
 /// Fixes the configuration that the seed had drawn, so that it stays the same when the faults change.
-fn with_drawn_fields(plan: &Plan, outcomes: &Outcomes) -> Plan {
+fn with_drawn_fields(plan: &Plan, outcomes: &RunResult) -> Plan {
     let mut plan = plan.clone();
     let header = outcomes.trace.as_ref().map(|trace| &trace.header);
     // If the protocol has steps, the header has the configuration among other fields of the setup.

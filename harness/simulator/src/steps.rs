@@ -8,7 +8,7 @@ pub mod changes;
 use anyhow::Result;
 use tribunal_checkers::Limits;
 use tribunal_engine::investigate::finding::{Replay, Shrinking, SmallerRun};
-use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
+use tribunal_engine::judge::{LIVENESS, RunResult, takes_time};
 use tribunal_engine::run::events::Story;
 use tribunal_engine::subject::shrinking::Budget;
 use tribunal_engine::subject::steps::{Effort, Narration, Steps};
@@ -98,9 +98,9 @@ impl Steps for Plan {
 
     fn smaller_run(
         &self,
-        failing: &Outcomes,
+        failing: &RunResult,
         budget: Budget<'_>,
-    ) -> Option<(SmallerRun, Outcomes)> {
+    ) -> Option<(SmallerRun, RunResult)> {
         smaller(self, failing, budget)
     }
 }

@@ -81,7 +81,7 @@ pub struct EndedRun {
     /// The finding about nodes that communicated in spite of cuts, if there were any.
     pub(super) bypass: Option<Verdict>,
     pub(super) traffic: RunStats,
-    pub(super) faults: Coverage,
+    pub(super) coverage: Coverage,
     pub(super) log_lengths: LogLengths,
     pub(super) printed: JudgedEvents,
     pub(super) crash_copies: CrashCopies,
@@ -123,7 +123,7 @@ impl EndedRun {
             output_waited_us: None,
             bypass: None,
             traffic: RunStats::default(),
-            faults: Coverage::default(),
+            coverage: Coverage::default(),
             log_lengths: LogLengths::default(),
             printed: JudgedEvents::default(),
             crash_copies: CrashCopies::default(),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Judgement;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::subject::{Artifacts, Description, Observed, Repeat, Subject};
@@ -106,7 +106,7 @@ impl Subject for InRealTime {
         self.programs.check(run)
     }
 
-    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 
@@ -132,7 +132,7 @@ impl Subject for InRealTime {
 
     fn check_again(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         checker: &str,
         history: &History,
         stop: &dyn Fn() -> bool,
@@ -140,11 +140,11 @@ impl Subject for InRealTime {
         self.plan.check_again(run, checker, history, stop)
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         self.plan.artifacts(run)
     }
 
-    fn timeline(&self, run: &Outcomes, stop: &dyn Fn() -> bool) -> Option<Timeline> {
+    fn timeline(&self, run: &RunResult, stop: &dyn Fn() -> bool) -> Option<Timeline> {
         self.plan.timeline(run, stop)
     }
 }

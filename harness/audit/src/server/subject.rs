@@ -4,7 +4,7 @@ use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::investigate::regression::Regression;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::judge::violated::Violated;
-use tribunal_engine::judge::{Outcomes, violated_by};
+use tribunal_engine::judge::{RunResult, violated_by};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::nemesis::{Family, Fault, Selection, Target};
 use tribunal_engine::run::coverage::Demands;
@@ -170,7 +170,7 @@ impl Subject for Plan {
         Repeat::Never
     }
 
-    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 
@@ -199,7 +199,7 @@ impl Subject for Plan {
 
     fn check_again(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         checker: &str,
         history: &History,
         stop: &dyn Fn() -> bool,
@@ -207,7 +207,7 @@ impl Subject for Plan {
         check_again(self, run.seed, checker, history, stop)
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         let model = self.workload.model;
         let is_built_in = CheckerEntry::named(model).is_some()
             && Promise::is_shown_by_check(self.level.as_ref(), &run.verdict)
@@ -232,7 +232,7 @@ impl Subject for Plan {
         }
     }
 
-    fn timeline(&self, run: &Outcomes, _: &dyn Fn() -> bool) -> Option<Timeline> {
+    fn timeline(&self, run: &RunResult, _: &dyn Fn() -> bool) -> Option<Timeline> {
         let folder = self.directory.join(run.seed.to_string());
         let stored = crate::timeline::read(&folder).ok()?;
         Some(crate::timeline::without_known(stored, run, &folder))
@@ -253,7 +253,7 @@ impl JudgedApart for Plan {
         judge(self, seed, run, stop)
     }
 
-    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> Outcomes {
+    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> RunResult {
         unfinished::judge(self, seed, run)
     }
 

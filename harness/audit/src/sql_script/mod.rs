@@ -20,7 +20,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::anomaly::{decisive, involved};
 use tribunal_engine::run::events::SqlStatement;
 use tribunal_histories::{History, Kind, Process};
@@ -261,7 +261,7 @@ fn blocks(
 
 impl Script {
     /// Returns the script for a run, if it has a counterexample and its clients spoke SQL.
-    pub(crate) fn of_run(folder: &Path, run: &Outcomes) -> Option<Self> {
+    pub(crate) fn of_run(folder: &Path, run: &RunResult) -> Option<Self> {
         // A wrong result ends the run, and gives it its headline.
         let wrong = wrong_result(&run.history);
         let positions = wrong.map_or_else(|| involved(&run.history, &run.verdict), |it| vec![it]);
@@ -410,7 +410,7 @@ impl Script {
 }
 
 /// Returns the script of a run's counterexample, and stores it beside the logs.
-pub(crate) fn of_counterexample(folder: &Path, run: &Outcomes) -> Vec<SqlStatement> {
+pub(crate) fn of_counterexample(folder: &Path, run: &RunResult) -> Vec<SqlStatement> {
     let Some(statements) = Script::of_run(folder, run).map(Script::statements) else {
         return Vec::new();
     };

@@ -456,7 +456,7 @@ fn join_clients_to_nodes(timeline: &mut Timeline, history: &History, affinity: O
 
 #[cfg(test)]
 mod tests {
-    use tribunal_engine::judge::{Outcomes, history_of, holds};
+    use tribunal_engine::judge::{RunResult, history_of, holds};
     use tribunal_histories::{EventRecord, Kind as Of, Value};
 
     use super::*;
@@ -549,7 +549,7 @@ mod tests {
             entry(journal::Kind::Output, 31, second, second, "a read\nidle\n"),
             entry(journal::Kind::Message, 40, second, client, "OK 3"),
         ];
-        let run = Outcomes::new(0, history, holds("", "", 1));
+        let run = RunResult::new(0, history, holds("", "", 1));
         let run = Observed::new(run, Evidence::default());
         let names = vec!["n1".to_owned(), "n2".to_owned()];
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tribunal_checkers::CheckerEntry;
 use tribunal_checkers::verdict::Incident;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::anomaly::{Anomaly, decisive, involved};
 use tribunal_engine::judge::violated::Violated;
 use tribunal_engine::run::events::{Event, Kind, Timeline};
@@ -17,7 +17,7 @@ use super::workers;
 const QUOTE_MIN: usize = 6;
 
 /// Marks the counterexample, and the event at which the failure became visible.
-pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
+pub(super) fn mark(timeline: &mut Timeline, run: &RunResult) {
     let Some(anomaly) = Anomaly::of(&run.history, &run.verdict) else {
         return;
     };
@@ -99,7 +99,7 @@ fn invocation(events: &[Event], event: &Event) -> Option<usize> {
 }
 
 /// Marks the lines of an incident, or else its operation and what the workers among these `nodes` did with it.
-fn mark_incident(timeline: &mut Timeline, run: &Outcomes, incident: &Incident, nodes: &[NodeId]) {
+fn mark_incident(timeline: &mut Timeline, run: &RunResult, incident: &Incident, nodes: &[NodeId]) {
     let events = &timeline.events[..];
     let mut culprits = Vec::from_iter(incident.lines.iter().filter_map(|quote| {
         let is_equal = |it: &Event| {
@@ -159,7 +159,7 @@ fn mark_incident(timeline: &mut Timeline, run: &Outcomes, incident: &Incident, n
 }
 
 /// Marks the faults before and after the last progress of a part that has not recovered.
-fn mark_stall(timeline: &mut Timeline, run: &Outcomes, progress_us: u64, nodes: &[NodeId]) {
+fn mark_stall(timeline: &mut Timeline, run: &RunResult, progress_us: u64, nodes: &[NodeId]) {
     let progress = timeline.index_at(1_000 * progress_us as i64);
     let (before, after) = timeline.events.split_at_mut(progress);
     let is_fault = |it: &&mut Event| it.kind == Kind::Fault;
@@ -179,7 +179,7 @@ fn mark_stall(timeline: &mut Timeline, run: &Outcomes, progress_us: u64, nodes: 
 }
 
 /// Returns what workers did with the first update among the `culprits` that a checker of the user has named.
-fn workers_behind(timeline: &Timeline, run: &Outcomes, culprits: &[usize]) -> Vec<usize> {
+fn workers_behind(timeline: &Timeline, run: &RunResult, culprits: &[usize]) -> Vec<usize> {
     let update = culprits.iter().find_map(|index| {
         let operation = run.history.operation(timeline.events[*index].position?)?;
         (!operation.input.is_nil()).then(|| (*index, run.history.value(operation.input)))
@@ -202,7 +202,7 @@ fn workers_behind(timeline: &Timeline, run: &Outcomes, culprits: &[usize]) -> Ve
 }
 
 /// Returns the first request to some nodes after the last one that succeeded there.
-fn first_unanswered(events: &[Event], run: &Outcomes, nodes: &[NodeId]) -> Option<usize> {
+fn first_unanswered(events: &[Event], run: &RunResult, nodes: &[NodeId]) -> Option<usize> {
     let has_succeeded = |invoked| {
         run.history
             .pair(invoked)
@@ -220,7 +220,7 @@ fn first_unanswered(events: &[Event], run: &Outcomes, nodes: &[NodeId]) -> Optio
 }
 
 /// Adds a failure that has no event of its own as a log line at the end of the run. Returns its index.
-fn add_headline(timeline: &mut Timeline, run: &Outcomes, lane: Option<usize>) -> usize {
+fn add_headline(timeline: &mut Timeline, run: &RunResult, lane: Option<usize>) -> usize {
     let at_ns = 1_000 * run.simulated_us as i64 + 999;
     let event = Event {
         at_ns,

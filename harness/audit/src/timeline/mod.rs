@@ -20,7 +20,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use regex_lite::Regex;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::run::events::{Kind, Timeline};
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::moment::Moment;
@@ -73,7 +73,7 @@ pub(crate) fn write(
 }
 
 /// Marks the failure of a run again if it also has accepted ones, which the stored timeline may show instead.
-pub(crate) fn without_known(mut timeline: Timeline, run: &Outcomes, folder: &Path) -> Timeline {
+pub(crate) fn without_known(mut timeline: Timeline, run: &RunResult, folder: &Path) -> Timeline {
     if tribunal_engine::investigate::regression::known_in(run)
         .next()
         .is_some()

@@ -6,7 +6,7 @@
 use std::fs;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::subject::{Attempt, Observed, Subject};
 use tribunal_engine::util::date::Date;
@@ -51,7 +51,7 @@ impl Service {
         }
     }
 
-    fn of_run(run: Option<&Outcomes>) -> Self {
+    fn of_run(run: Option<&RunResult>) -> Self {
         let run = run.filter(|it| it.simulated_us > 0 && it.verdict.answer() != Answer::Invalid);
         let working = run.map(|it| count_kinds(&it.history, Kind::Ok));
 
@@ -59,7 +59,7 @@ impl Service {
             extent: working.map_or(0, |kinds| 1 + kinds),
             is_final: run.is_some_and(|it| {
                 working == Some(count_kinds(&it.history, Kind::Invoke))
-                    && silent_node(&it.faults).is_none()
+                    && silent_node(&it.coverage).is_none()
             }),
             fresh_copy: FreshCopy::Absent,
         }

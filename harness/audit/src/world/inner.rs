@@ -13,7 +13,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_engine::judge::evidence::{Evidence, Limit};
-use tribunal_engine::judge::{Outcomes, history_of};
+use tribunal_engine::judge::{RunResult, history_of};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
@@ -48,8 +48,8 @@ pub trait JudgedApart: Subject {
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed;
 
     /// Judges a run whose world has ended before it. The verdict is never valid.
-    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> Outcomes {
-        Outcomes::new(seed, history_of(run.events), cut_short(STOPPED.to_owned()))
+    fn judge_unfinished(&self, seed: u64, run: Unfinished) -> RunResult {
+        RunResult::new(seed, history_of(run.events), cut_short(STOPPED.to_owned()))
     }
 
     /// Returns the arguments that lead this program to the audit, if it is a [test binary](crate::embedded).

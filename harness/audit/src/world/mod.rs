@@ -37,7 +37,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::evidence::{ErrorLine, ErrorLines};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
@@ -477,7 +477,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         Repeat::Script(self)
     }
 
-    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 
@@ -519,7 +519,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn check_again(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         checker: &str,
         history: &History,
         stop: &dyn Fn() -> bool,
@@ -532,7 +532,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         let _ = fs::remove_dir_all(self.folder.join(seed.to_string()));
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         let folder = self.shown_folder(run.seed);
         Artifacts {
             logs: Some(folder.clone()).filter(|folder| folder.exists()),
@@ -543,7 +543,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn timeline(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         stop: &dyn Fn() -> bool,
     ) -> Option<tribunal_engine::run::events::Timeline> {
         let folder = self.shown_folder(run.seed);
@@ -563,14 +563,14 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 }
 
 impl<E: Subject> Scripted for InVirtualTime<E> {
-    fn script(&self, run: &Outcomes) -> Option<Script> {
+    fn script(&self, run: &RunResult) -> Option<Script> {
         let script = read_script(&self.shown_folder(run.seed)).ok()?;
         Some(script.resolved(self.describe().server_faults))
     }
 
     fn run_script(
         &self,
-        original: &Outcomes,
+        original: &RunResult,
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,

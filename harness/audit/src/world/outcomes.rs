@@ -10,7 +10,7 @@ use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt, Expectations, Findings};
 use tribunal_engine::judge::evidence::{Evidence, Limit, Omission};
 use tribunal_engine::judge::obligation::{Cause, Obligation};
-use tribunal_engine::judge::{Operations, Outcomes, RunStats, history_of};
+use tribunal_engine::judge::{Operations, RunResult, RunStats, history_of};
 use tribunal_engine::run::coverage::{Coverage, Topic};
 use tribunal_engine::search::sweep::Finish;
 use tribunal_engine::search::totals::Totals;
@@ -113,8 +113,10 @@ struct SavedOutcomes {
     digest: Digest,
     verdict: Verdict,
     violated: String,
-    tally: RunStats,
-    faults: Coverage,
+    #[serde(rename = "tally")]
+    stats: RunStats,
+    #[serde(rename = "faults")]
+    coverage: Coverage,
     probes: SortedMap<&'static str, u64>,
     exercised: SortedMap<&'static str, u64>,
     simulated_us: u64,
@@ -130,8 +132,8 @@ pub(super) fn write(folder: &Path, judged: JudgedRun) -> io::Result<()> {
         digest: outcomes.digest,
         verdict: outcomes.verdict,
         violated: outcomes.violated,
-        tally: outcomes.tally,
-        faults: outcomes.faults,
+        stats: outcomes.stats,
+        coverage: outcomes.coverage,
         probes: outcomes.probes,
         exercised: outcomes.exercised,
         simulated_us: outcomes.simulated_us,
@@ -155,15 +157,15 @@ pub(super) fn take(folder: &Path) -> io::Result<JudgedRun> {
     fs::remove_file(&path)?;
     fs::remove_file(&events)?;
 
-    let outcomes = Outcomes {
+    let outcomes = RunResult {
         seed: read.seed,
         digest: read.digest,
         verdict: read.verdict,
         violated: read.violated,
         operations: Operations::of(&history),
         history,
-        tally: read.tally,
-        faults: read.faults,
+        stats: read.stats,
+        coverage: read.coverage,
         probes: read.probes,
         exercised: read.exercised,
         simulated_us: read.simulated_us,
@@ -178,7 +180,7 @@ pub(super) fn take(folder: &Path) -> io::Result<JudgedRun> {
 
 /// Returns a run that has no result, for this reason.
 pub(super) fn none(seed: u64, why: String) -> JudgedRun {
-    let outcomes = Outcomes::new(seed, History::default(), cut_short(why));
+    let outcomes = RunResult::new(seed, History::default(), cut_short(why));
     JudgedRun {
         run: Observed::new(outcomes, Evidence::default()),
         doubts: Vec::new(),

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use tribunal_checkers::verdict::Judgement;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::{LIVENESS, Outcomes};
+use tribunal_engine::judge::{LIVENESS, RunResult};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::{History, Kind, NodeId, Process};
@@ -63,7 +63,7 @@ impl FirstRun {
     pub fn is_hopeless(&self) -> bool {
         let outcomes = &self.observed.outcomes;
         self.has_script_error()
-            || outcomes.verdict.answer() == Answer::Unknown && !serves(&outcomes.faults)
+            || outcomes.verdict.answer() == Answer::Unknown && !serves(&outcomes.coverage)
     }
 
     /// Returns whether one of the user's scripts has failed.
@@ -193,11 +193,11 @@ struct Signs {
 
 impl Signs {
     /// Decides whether the audit can go on in virtual time.
-    fn judge(self, outcomes: &Outcomes) -> Result<(), Unfit> {
+    fn judge(self, outcomes: &RunResult) -> Result<(), Unfit> {
         let has_begun = outcomes.simulated_us > 0;
-        let is_served = serves(&outcomes.faults);
+        let is_served = serves(&outcomes.coverage);
         let is_one_sided = is_one_sided(&outcomes.history);
-        let silent = silent_node(&outcomes.faults).filter(|_| self.needs_successes);
+        let silent = silent_node(&outcomes.coverage).filter(|_| self.needs_successes);
         let why = match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. }
                 if outcomes.verdict.checker == REFUSED && self.needs_successes =>

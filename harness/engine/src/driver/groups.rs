@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::{Driver, Found};
 use crate::investigate::regression::FailureKind;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::search::sweep::Run;
 
 /// The most runs with one symptom whose faults are compared. Further ones count towards its first failure.
@@ -25,11 +25,11 @@ pub(super) struct Groups(BTreeMap<FailureKind, Group>);
 struct Group {
     runs: BTreeSet<Run>,
     /// The first of them.
-    compared: BTreeMap<Run, Outcomes>,
+    compared: BTreeMap<Run, RunResult>,
 }
 
 impl Groups {
-    pub(super) fn add(&mut self, run: Run, outcomes: &Outcomes) {
+    pub(super) fn add(&mut self, run: Run, outcomes: &RunResult) {
         let Some(symptom) = FailureKind::of_run(outcomes) else {
             return;
         };
@@ -91,7 +91,7 @@ impl Driver<'_> {
     }
 
     /// Returns the index of the failure that explains a run. If none does, the run is investigated as a new one.
-    fn assign(&mut self, plan: usize, run: Outcomes) -> Result<usize> {
+    fn assign(&mut self, plan: usize, run: RunResult) -> Result<usize> {
         let symptom = FailureKind::of_run(&run).unwrap_or_default();
         let stop = || self.test.is_interrupted();
         let explains = |Found { finding, .. }: &Found| {

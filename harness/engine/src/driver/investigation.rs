@@ -9,7 +9,7 @@ use super::{Driver, Phase};
 use crate::investigate::finding::Finding;
 use crate::investigate::shrink::Budget;
 use crate::investigate::{Effort, Investigator};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::script::Script;
 use crate::subject::Repeat;
 use crate::util::deadline::Deadline;
@@ -58,7 +58,7 @@ impl ShrinkLimits {
 
 impl Driver<'_> {
     /// Shrinks and describes a failing run of the subject with this index.
-    pub(super) fn investigate(&mut self, plan: usize, run: Outcomes) -> Result<Finding> {
+    pub(super) fn investigate(&mut self, plan: usize, run: RunResult) -> Result<Finding> {
         let test = self.test;
         let subject = self.subjects[plan];
         let seed = run.seed;

@@ -13,7 +13,7 @@ use crate::investigate::regression::{
 };
 use crate::investigate::shrink::{Allowance, Budget, search_near};
 use crate::investigate::{Effort, Investigator};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::violated::Violated;
 use crate::plan::script::{Layout, Script};
 use crate::run::assertions::Assertions;
@@ -109,7 +109,7 @@ impl Kept {
         stop: &dyn Fn() -> bool,
     ) -> Option<usize> {
         let layout = self.layout();
-        let of_run = |run: &Outcomes| {
+        let of_run = |run: &RunResult| {
             let injected = Injected::of_history(&run.history, &layout);
             let times = finding.needs.as_ref().map_or(1, |it| injected.times(it));
             Some(damage(subject, run, &finding.symptom, stop)?.div_ceil(times.max(1)))
@@ -119,7 +119,7 @@ impl Kept {
         if finding.shrinking.is_none() {
             return Some(original);
         }
-        let shrunk = Outcomes::new(
+        let shrunk = RunResult::new(
             finding.run.seed,
             finding.history.clone(),
             finding.verdict.clone(),
@@ -132,7 +132,7 @@ impl Kept {
         &self,
         entry: &Regression,
         subject: &dyn Subject,
-        run: &Outcomes,
+        run: &RunResult,
         script: &Script,
         stop: &dyn Fn() -> bool,
     ) -> Option<Regression> {
@@ -310,10 +310,10 @@ impl Driver<'_> {
         entry: &Regression,
         subject: &dyn Subject,
         script: Option<&Script>,
-    ) -> (Standing, Outcomes, Option<Script>, Checks) {
+    ) -> (Standing, RunResult, Option<Script>, Checks) {
         let mut standing = Standing::of(entry);
         let stop = || self.test.is_interrupted();
-        let fails = |run: &Outcomes| {
+        let fails = |run: &RunResult| {
             run.verdict.answer() == Answer::Invalid
                 || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
         };
@@ -332,7 +332,7 @@ impl Driver<'_> {
         standing.evidence = observed.evidence;
         standing.state = match run.verdict.answer() {
             _ if fails(&run) => State::Fails,
-            Answer::Valid => match run.faults.unrecovered_nodes().next() {
+            Answer::Valid => match run.coverage.unrecovered_nodes().next() {
                 Some((&node, _)) if subject.describe().demands.clients_stay => {
                     State::NotRecovered { node }
                 }
@@ -364,7 +364,7 @@ fn has_passed(standing: &Standing) -> bool {
 fn describe(
     entry: &Regression,
     subject: &dyn Subject,
-    run: Outcomes,
+    run: RunResult,
     stop: &dyn Fn() -> bool,
 ) -> Result<Finding> {
     let investigator = Investigator {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::investigate::regression::{Regression, Standing};
 use crate::investigate::shrink::ShrinkProgress;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::search::sweep::{Ended, Sweep};
 use crate::search::totals::Totals;
 
@@ -29,7 +29,7 @@ pub enum Phase<'a> {
     KeptBegan(&'a Standing),
     SweepBegan,
     SweepEnded(&'a Sweep),
-    InvestigationBegan(&'a Outcomes),
+    InvestigationBegan(&'a RunResult),
     Shrunk {
         seed: u64,
         to: ShrinkProgress,

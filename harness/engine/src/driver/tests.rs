@@ -11,7 +11,7 @@ use super::*;
 use crate::investigate::Effort;
 use crate::investigate::regression::Regression;
 use crate::judge::evidence::Evidence;
-use crate::judge::{Outcomes, history_of};
+use crate::judge::{RunResult, history_of};
 use crate::plan::workload::Entry;
 use crate::run::coverage::Demands;
 use crate::search::totals::{Ended, Totals};
@@ -37,7 +37,7 @@ impl Subject for Register {
         Repeat::Seed
     }
 
-    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.0.lock().unwrap().push(seed);
         let read =
             |kind, value| EventRecord::new(Process::Client(0), kind, "read", Value::Nil, value);
@@ -53,7 +53,7 @@ impl Subject for Register {
         } else {
             check_history(&history, &CheckRequest::new("register"), stop).unwrap()
         };
-        Outcomes::new(seed, history, Verdict::merge("run", vec![verdict]))
+        RunResult::new(seed, history, Verdict::merge("run", vec![verdict]))
     }
 
     fn command(&self, _: u64) -> String {

@@ -4,7 +4,7 @@ use tribunal_checkers::transactions::level::Isolation;
 
 use super::fit::{Obstacle, SubjectFile};
 use crate::investigate::regression::{Checks, Regression, as_stored, assertion_named};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::level::{Promise, STALE_READ};
 use crate::judge::obligation::Obligation;
 use crate::judge::violated::Violated;
@@ -18,7 +18,7 @@ pub(super) fn unchecked(
     entry: &Regression,
     subject: &dyn Subject,
     file: Option<&SubjectFile>,
-    (run, checks): (&Outcomes, &Checks),
+    (run, checks): (&RunResult, &Checks),
 ) -> Option<Obstacle> {
     let property = &*entry.symptom.property;
     let description = subject.describe();
@@ -65,7 +65,11 @@ fn was_counted(property: &str, subject: &Description, checks: &Checks) -> bool {
 }
 
 /// Returns the isolation level that an entry violates, unless the subject is held to one that implies it.
-fn unchecked_level(entry: &Regression, subject: &dyn Subject, run: &Outcomes) -> Option<Isolation> {
+fn unchecked_level(
+    entry: &Regression,
+    subject: &dyn Subject,
+    run: &RunResult,
+) -> Option<Isolation> {
     let broken: Isolation = entry.symptom.detail.strip_prefix("not ")?.parse().ok()?;
     if subject.describe().weaker_level == Some(Promise::StaleReads) {
         return Some(broken);

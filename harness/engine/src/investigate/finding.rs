@@ -4,7 +4,7 @@ use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, History, NodeId, SortedMap, Trace};
 
 use crate::investigate::regression::{FailureKind, Needs};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::anomaly::Anomaly;
 use crate::plan::script::Script;
 use crate::run::events::{Story, Timeline};
@@ -20,7 +20,7 @@ pub struct Finding {
     /// The subject that failed.
     pub subject: Description,
     /// The failing run, before shrinking.
-    pub run: Outcomes,
+    pub run: RunResult,
     /// All seeds that fail this way.
     pub seeds: Vec<u64>,
     pub symptom: FailureKind,

@@ -19,7 +19,7 @@ use tribunal_histories::{History, Process, SortedMap};
 use crate::investigate::finding::Finding;
 use crate::investigate::regression::{FailureKind, known_in};
 use crate::investigate::shrink::{Budget, ShrinkProgress};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::anomaly::Anomaly;
 use crate::plan::script::Script;
 use crate::run::events::{Odds, Timeline};
@@ -48,7 +48,7 @@ impl Investigator<'_> {
     pub fn investigate(
         self,
         subject: &dyn Subject,
-        run: Outcomes,
+        run: RunResult,
         seeds: Vec<u64>,
     ) -> Result<Finding> {
         let _span = log::enter_run(run.seed);
@@ -91,10 +91,10 @@ impl Investigator<'_> {
         }
 
         finding.artifacts = subject.artifacts(&finding.run);
-        let shown = Outcomes {
+        let shown = RunResult {
             violated: finding.run.violated.clone(),
             simulated_us: finding.run.simulated_us,
-            ..Outcomes::new(
+            ..RunResult::new(
                 finding.run.seed,
                 finding.history.clone(),
                 finding.verdict.clone(),
@@ -114,7 +114,7 @@ impl Investigator<'_> {
         Ok(finding)
     }
 
-    fn repeats(self, subject: &dyn Subject, run: &Outcomes) -> bool {
+    fn repeats(self, subject: &dyn Subject, run: &RunResult) -> bool {
         subject.run(run.seed, false, self.budget.interrupted).digest == run.digest
     }
 

@@ -31,7 +31,7 @@ use tribunal_histories::{Digest, Process};
 use self::trials::Trials;
 use crate::investigate::delta::DeltaDebugging;
 use crate::investigate::regression::Needs;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::anomaly::{Anomaly, involved};
 use crate::plan::affinity::Affinity;
 use crate::plan::script::Script;
@@ -68,7 +68,7 @@ pub struct ShrinkProgress {
 #[derive(Debug, Default)]
 pub struct Shrunk {
     /// The smallest run that fails, unless that is the original one.
-    pub smaller: Option<(Outcomes, Shrinking)>,
+    pub smaller: Option<(RunResult, Shrinking)>,
     /// The failure rates of continuations of that run.
     pub odds: Vec<Odds>,
     /// For real programs, its script and the faults that it needs.
@@ -103,13 +103,13 @@ pub(crate) struct Failing {
     /// The operations come first, in order.
     pub(crate) parts: Vec<Part>,
     /// `None` for the original run.
-    run: Option<(Attempt, Outcomes)>,
+    run: Option<(Attempt, RunResult)>,
     /// The script that this run was given.
     script: Script,
 }
 
 impl Failing {
-    fn of(script: &Script, run: Option<(Attempt, Outcomes)>) -> Self {
+    fn of(script: &Script, run: Option<(Attempt, RunResult)>) -> Self {
         Self {
             parts: script.parts(),
             run,
@@ -135,7 +135,7 @@ pub(crate) struct Culprits {
 /// result of an `earlier` call, if that still fails.
 pub fn shrink(
     subject: &dyn Scripted,
-    original: &Outcomes,
+    original: &RunResult,
     earlier: Option<&Script>,
     budget: Budget<'_>,
     progress: &dyn Fn(ShrinkProgress),
@@ -389,7 +389,7 @@ impl Shrinker<'_> {
         ))
     }
 
-    fn run_of<'b>(&'b self, failing: &'b Failing) -> &'b Outcomes {
+    fn run_of<'b>(&'b self, failing: &'b Failing) -> &'b RunResult {
         failing
             .run
             .as_ref()
@@ -415,7 +415,7 @@ impl Shrinker<'_> {
     }
 
     pub(crate) fn culprits(&self, failing: &Failing) -> Culprits {
-        let Outcomes {
+        let RunResult {
             history, verdict, ..
         } = self.run_of(failing);
         let mut involved = involved(history, verdict);

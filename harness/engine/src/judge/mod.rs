@@ -1,6 +1,6 @@
 //! Stage 3: judges one run.
 //!
-//! [`Outcomes`] has the run's verdict. A failing run shows an [anomaly]. A passing run leaves [evidence], which counts
+//! [`RunResult`] has the run's verdict. A failing run shows an [anomaly]. A passing run leaves [evidence], which counts
 //! towards the [obligations](obligation) of its test.
 
 pub mod anomaly;

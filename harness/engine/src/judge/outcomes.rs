@@ -26,7 +26,7 @@ pub const LINEARIZABILITY: &str = "linearizability";
 
 /// A judged run.
 #[derive(Clone, Debug)]
-pub struct Outcomes {
+pub struct RunResult {
     /// The seed of the run.
     pub seed: u64,
     /// The digest of all its steps.
@@ -41,9 +41,9 @@ pub struct Outcomes {
     /// How many operations ended in which way.
     pub operations: Operations,
     /// Counts of packets, events and losses.
-    pub tally: RunStats,
+    pub stats: RunStats,
     /// What the run covered.
-    pub faults: Coverage,
+    pub coverage: Coverage,
     /// How often each probe was hit, those of the protocol and those of the workload.
     pub probes: SortedMap<&'static str, u64>,
     /// How often each cluster property was tested.
@@ -54,7 +54,7 @@ pub struct Outcomes {
     pub trace: Option<Trace>,
 }
 
-impl Outcomes {
+impl RunResult {
     /// Returns a run of which only the history and the verdict are known.
     pub fn new(seed: u64, history: History, verdict: Verdict) -> Self {
         Self {
@@ -64,8 +64,8 @@ impl Outcomes {
             violated: String::new(),
             operations: Operations::of(&history),
             history,
-            tally: RunStats::default(),
-            faults: Coverage::default(),
+            stats: RunStats::default(),
+            coverage: Coverage::default(),
             probes: SortedMap::new(),
             exercised: SortedMap::new(),
             simulated_us: 0,

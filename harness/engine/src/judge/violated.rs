@@ -1,6 +1,6 @@
 //! The kinds of violations, and their names.
 //!
-//! [`Outcomes::violated`](super::Outcomes::violated), traces and JSON have a name such as `assertion: no lost jobs`.
+//! [`RunResult::violated`](super::RunResult::violated), traces and JSON have a name such as `assertion: no lost jobs`.
 //! This module converts between that and `Violated::Assertion("no lost jobs")`.
 
 use std::fmt;

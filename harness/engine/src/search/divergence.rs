@@ -3,7 +3,7 @@
 use serde::Serialize;
 use tribunal_histories::{Digest, TraceLine};
 
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::subject::Subject;
 
 /// The first difference between two runs of a seed.
@@ -27,7 +27,7 @@ impl Divergence {
     }
 
     /// Compares two runs.
-    pub fn between(first: &Outcomes, second: &Outcomes) -> Self {
+    pub fn between(first: &RunResult, second: &RunResult) -> Self {
         let (ours, theirs) = (lines(first), lines(second));
         let differs = |line: &usize| ours.get(*line) != theirs.get(*line);
         let line = (0..ours.len().max(theirs.len())).find(differs);
@@ -42,7 +42,7 @@ impl Divergence {
     }
 }
 
-fn lines(run: &Outcomes) -> Vec<String> {
+fn lines(run: &RunResult) -> Vec<String> {
     let event = |event: &tribunal_histories::EventRecord| {
         let (kind, us) = (event.kind.name(), event.time_ns.unwrap_or_default() / 1_000);
         let (client, function, key, value) =

@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Answer;
 use tribunal_histories::SortedMap;
 
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::evidence::Evidence;
 use crate::plan::choices::SecondRun;
 use crate::plan::stream::Stream;
@@ -108,7 +108,7 @@ pub struct Sweep {
     /// The sum of all runs.
     pub totals: Totals,
     /// For each violated property, the run that shows it best.
-    pub failures: SortedMap<String, (Run, Outcomes)>,
+    pub failures: SortedMap<String, (Run, RunResult)>,
     /// Why it ended.
     pub finish: Finish,
     /// How long it took.
@@ -345,7 +345,7 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         let subject = shared.subjects[run.plan];
         let (ended, feedback) = attempt(subject, run, shared.options.twice_every, &stop);
         if let Some(turn) = turn {
-            let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
+            let events = ended.outcomes.as_ref().map_or(0, |ran| ran.stats.events);
             shared.guide.finish(turn, feedback, events);
         }
 

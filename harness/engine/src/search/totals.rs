@@ -7,7 +7,7 @@ use tribunal_checkers::verdict::Judgement;
 use tribunal_histories::{SortedMap, SortedSet};
 
 use crate::judge::evidence::Evidence;
-use crate::judge::{Operations, Outcomes, broken_isolation};
+use crate::judge::{Operations, RunResult, broken_isolation};
 use crate::plan::nemesis::recorded::is_end_name;
 use crate::run::coverage::Coverage;
 use crate::subject::{Description, Observed};
@@ -30,7 +30,7 @@ pub struct Ended {
     /// The seed and the subject.
     pub run: Run,
     /// Its outcomes, or the message of its panic.
-    pub outcomes: Result<Box<Outcomes>, String>,
+    pub outcomes: Result<Box<RunResult>, String>,
     /// What its faults did, and what it left out.
     pub(crate) evidence: Evidence,
     /// The comparison with a second run, if there was one.
@@ -173,15 +173,15 @@ impl Totals {
         self.evidence.add_run(outcomes.seed, &ended.evidence);
         let workload = subject.workload();
         let coverage = self.coverage.entry(workload.name).or_default();
-        coverage.add(outcomes.seed, &outcomes.faults);
-        self.packets += outcomes.tally.packets;
-        self.packets_between_nodes += outcomes.tally.packets_between_nodes;
-        self.packets_lost += outcomes.tally.packets_lost;
-        self.packets_duplicated += outcomes.tally.packets_duplicated;
-        self.writes_lost += outcomes.tally.writes_lost;
-        self.steps_cut += outcomes.tally.steps_cut;
+        coverage.add(outcomes.seed, &outcomes.coverage);
+        self.packets += outcomes.stats.packets;
+        self.packets_between_nodes += outcomes.stats.packets_between_nodes;
+        self.packets_lost += outcomes.stats.packets_lost;
+        self.packets_duplicated += outcomes.stats.packets_duplicated;
+        self.writes_lost += outcomes.stats.writes_lost;
+        self.steps_cut += outcomes.stats.steps_cut;
         self.simulated_us += outcomes.simulated_us;
-        for (kind, fault) in &outcomes.faults.faults {
+        for (kind, fault) in &outcomes.coverage.faults {
             *self.faults.entry(kind).or_default() += fault.count;
         }
 

@@ -25,7 +25,7 @@ use tribunal_histories::{History, NodeId};
 pub use self::disabled::DisabledFaults;
 pub use self::scripted::{Attempt, Scripted};
 pub use self::setup::Setup;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::evidence::{Evidence, Limit};
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
@@ -50,7 +50,7 @@ pub trait Subject: Send + Sync {
     fn repeat(&self) -> Repeat<'_>;
 
     /// Runs a seed and judges the run. With `record`, a subject that has steps includes its trace.
-    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes;
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult;
 
     /// Returns the command that runs a seed again.
     fn command(&self, seed: u64) -> String;
@@ -84,7 +84,7 @@ pub trait Subject: Send + Sync {
     /// Has one of a run's checkers judge a changed history. Returns `None` if that is not possible.
     fn check_again(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         checker: &str,
         history: &History,
         stop: &dyn Fn() -> bool,
@@ -101,12 +101,12 @@ pub trait Subject: Send + Sync {
     }
 
     /// Returns what a run has left behind, apart from its outcomes. Once it was shrunk, this is about the shrunk run.
-    fn artifacts(&self, _run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, _run: &RunResult) -> Artifacts {
         Artifacts::default()
     }
 
     /// Returns the events of the run that the [artifacts](Self::artifacts) belong to, if it is one of real programs.
-    fn timeline(&self, _run: &Outcomes, _stop: &dyn Fn() -> bool) -> Option<Timeline> {
+    fn timeline(&self, _run: &RunResult, _stop: &dyn Fn() -> bool) -> Option<Timeline> {
         None
     }
 }
@@ -115,7 +115,7 @@ pub trait Subject: Send + Sync {
 #[derive(Clone, Debug)]
 pub struct Observed {
     /// The history and its verdict.
-    pub outcomes: Outcomes,
+    pub outcomes: RunResult,
     /// What the faults did, and what was left out.
     pub evidence: Evidence,
     /// The feedback for the [guide](crate::search::guide).
@@ -124,7 +124,7 @@ pub struct Observed {
 
 impl Observed {
     /// Returns a run without feedback.
-    pub fn new(outcomes: Outcomes, evidence: Evidence) -> Self {
+    pub fn new(outcomes: RunResult, evidence: Evidence) -> Self {
         Self {
             outcomes,
             evidence,

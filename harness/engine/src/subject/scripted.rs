@@ -1,7 +1,7 @@
 //! The interface of subjects that can repeat a run from its script.
 
 use super::Observed;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::RoundScript;
@@ -10,12 +10,12 @@ use crate::plan::script::{Layout, Script};
 /// A subject that can repeat a run from a script.
 pub trait Scripted: Sync {
     /// Returns the script of a finished run. Its operations are in the order in which clients got them.
-    fn script(&self, run: &Outcomes) -> Option<Script>;
+    fn script(&self, run: &RunResult) -> Option<Script>;
 
     /// Runs a part of the script of the `original` run. Returns `None` if there is no verdict.
     fn run_script(
         &self,
-        original: &Outcomes,
+        original: &RunResult,
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,

@@ -4,7 +4,7 @@ use anyhow::Result;
 use tribunal_checkers::Verdict;
 use tribunal_histories::{History, Trace};
 
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::run::events::Story;
 use crate::subject::shrinking::{Budget, Shrinking, SmallerRun};
 
@@ -53,9 +53,9 @@ pub trait Steps {
     /// Searches for a run of a smaller plan that fails the same way. The outcomes include its trace.
     fn smaller_run(
         &self,
-        _failing: &Outcomes,
+        _failing: &RunResult,
         _budget: Budget<'_>,
-    ) -> Option<(SmallerRun, Outcomes)> {
+    ) -> Option<(SmallerRun, RunResult)> {
         None
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use tribunal_checkers::{Answer, Limits};
-use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, RunResult, takes_time};
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::quantity::counted;
 use tribunal_exploration::{Progress, Reductions, SearchOptions};
@@ -206,7 +206,12 @@ fn by_simulation(
 }
 
 /// Repeats the run of a failing seed with a trace.
-fn detection(plan: &Plan, outcomes: &Outcomes, shrink: bool, stop: &dyn Fn() -> bool) -> Detection {
+fn detection(
+    plan: &Plan,
+    outcomes: &RunResult,
+    shrink: bool,
+    stop: &dyn Fn() -> bool,
+) -> Detection {
     let trace = plan.run(outcomes.seed, true, stop).trace;
     // A violation of liveness depends on time, which a trace does not have, so it cannot be shrunk.
     let shrinks = shrink && !takes_time(&outcomes.violated);

@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::Monitor;
-use tribunal_engine::judge::outcomes::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_engine::judge::outcomes::{
+    Judged, LIVENESS, Operations, RunResult, history_of, holds,
+};
 use tribunal_engine::plan::nemesis::{Capability, Nemesis, Pace};
 use tribunal_engine::run::system::drive::{self, End};
 use tribunal_histories::Trace;
@@ -93,7 +95,7 @@ impl SeededSystem for Openraft {
         nemesis(plan, 0).map(drop)
     }
 
-    fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         let config: Config = plan.config(seed).expect("the plan was checked");
         let monitor = Monitor::of(NAME).filter(|_| plan.properties);
         let workload = plan.workload.workload(&plan.workload_options());
@@ -135,15 +137,15 @@ impl SeededSystem for Openraft {
             let header = header(plan, &config, seed);
             replay::trace_of(header, lines, digest, &judged)
         });
-        Outcomes {
+        RunResult {
             seed,
             digest,
             operations: Operations::of(&history),
             probes: probes.collect(),
             history,
             exercised,
-            tally: world.tally.clone(),
-            faults: driven.faults,
+            stats: world.stats.clone(),
+            coverage: driven.coverage,
             simulated_us,
             trace,
             violated: judged.violated,

@@ -287,7 +287,7 @@ impl Kill for System {
         site.life += 1;
         let lost = site.disk.crash();
         site.service = site.disk.written.snapshot.clone();
-        world.tally.writes_lost += lost;
+        world.stats.writes_lost += lost;
         world.observe(node, Cause::Crash);
     }
 

@@ -72,7 +72,7 @@ pub(crate) struct World {
     pub(crate) sites: Vec<Site>,
     pub(crate) monitor: Option<Monitor>,
     pub(crate) run_log: RunLog,
-    pub(crate) tally: RunStats,
+    pub(crate) stats: RunStats,
     pub(crate) grudge: Grudge,
     pub(crate) rates: PacketRates,
     /// For each link, the number of messages that were sent on it.
@@ -121,7 +121,7 @@ impl World {
             sites: (0..nodes).map(|_| Site::default()).collect(),
             monitor,
             run_log: RunLog::new(record),
-            tally: RunStats::default(),
+            stats: RunStats::default(),
             grudge: Grudge::default(),
             rates: PacketRates::default(),
             sent: vec![0; nodes * nodes],
@@ -198,12 +198,12 @@ impl World {
             again_us += late;
         }
 
-        self.tally.events += 1;
+        self.stats.events += 1;
         if is_lost || self.grudge.drops(to, from) {
-            self.tally.packets_lost += 1;
+            self.stats.packets_lost += 1;
             return Fate::default();
         }
-        self.tally.packets_duplicated += u64::from(is_doubled);
+        self.stats.packets_duplicated += u64::from(is_doubled);
         Fate {
             after: Some(Duration::from_micros(us)),
             again_after: is_doubled.then(|| Duration::from_micros(again_us)),
@@ -215,10 +215,10 @@ impl World {
         let raft = self.sites[to.index()].raft.clone();
         let raft = raft.filter(|_| !self.grudge.drops(to, from));
         if raft.is_some() {
-            self.tally.packets += 1;
+            self.stats.packets += 1;
             self.run_log.step(&format!("deliver {from}→{to} {what}"));
         } else {
-            self.tally.packets_lost += 1;
+            self.stats.packets_lost += 1;
         }
         raft
     }

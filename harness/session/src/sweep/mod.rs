@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tribunal_engine::conclude::Conclusion;
 use tribunal_engine::driver::{Found, Results, Subtotal, Test};
 use tribunal_engine::investigate::regression::State;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::search::sweep::{self, Finish, Options};
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command::{of_trace, program, quoted};
@@ -387,7 +387,7 @@ impl<'a> Session<'a> {
         &self,
         subject: &dyn Subject,
         seed: u64,
-        made: Option<&Outcomes>,
+        made: Option<&RunResult>,
         limit: Duration,
     ) -> Result<(), Failure> {
         let deadline = Deadline::in_time(limit);

@@ -12,7 +12,7 @@ use tribunal_engine::driver::{KeptRun, Listener, Phase, Test};
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::judge::anomaly::decisive;
 use tribunal_engine::judge::violated::Violated;
-use tribunal_engine::judge::{AVAILABILITY, LIVENESS, Outcomes, violated_by};
+use tribunal_engine::judge::{AVAILABILITY, LIVENESS, RunResult, violated_by};
 use tribunal_engine::run::assertions::Assertions;
 use tribunal_engine::search::sweep::{Ended, Run};
 use tribunal_engine::search::totals::Totals;
@@ -43,7 +43,7 @@ const HOPELESS_RUNS: u64 = 3;
 const PASSING_KEPT: u64 = 20;
 
 pub(super) struct Observer<'a> {
-    command: &'a Session<'a>,
+    session: &'a Session<'a>,
     subjects: &'a [&'a dyn Subject],
     descriptions: Vec<Description>,
     /// The number of runs, if it is known in advance.
@@ -63,26 +63,26 @@ pub(super) struct Seen {
     /// The number of runs that each checker has decided.
     pub(super) checkers: SortedMap<String, u64>,
     /// The run with the most kinds of faults, and then of successful operations. The page draws it if nothing fails.
-    busiest: Option<(Run, Outcomes)>,
+    busiest: Option<(Run, RunResult)>,
 }
 
 impl<'a> Observer<'a> {
     pub(super) fn new(
-        command: &'a Session<'a>,
+        session: &'a Session<'a>,
         subjects: &'a [&'a dyn Subject],
         test: &Test<'_>,
         what: &str,
     ) -> Self {
         let runs = test.requested.runs(subjects, test.options);
         Self {
-            command,
+            session,
             subjects,
             descriptions: subjects.iter().map(|subject| subject.describe()).collect(),
             runs,
             budget: test.options.budget,
-            events: command.events.borrow_mut(),
-            status: StatusFile::begin(command.directory(), what, runs, test.options),
-            progress: Progress::without_end(command.verdict.quiet),
+            events: session.events.borrow_mut(),
+            status: StatusFile::begin(session.directory(), what, runs, test.options),
+            progress: Progress::without_end(session.verdict.quiet),
             has_seen_unknown: false,
             seen: Seen::default(),
         }
@@ -96,7 +96,7 @@ impl<'a> Observer<'a> {
 
 impl Listener for Observer<'_> {
     fn notify(&mut self, phase: Phase<'_>) {
-        let answer = self.command.verdict;
+        let options = self.session.verdict;
         let invalid = |seed| {
             format!(
                 "{} {}  seed {seed}",
@@ -111,15 +111,15 @@ impl Listener for Observer<'_> {
                 .tick(&format!("running the kept failure {}", entry.id)),
             Phase::SweepBegan => {
                 self.progress.finish();
-                let earlier = self.command.began.elapsed();
-                self.progress = Progress::towards(self.runs.unwrap_or(0), answer.quiet)
+                let earlier = self.session.began.elapsed();
+                self.progress = Progress::towards(self.runs.unwrap_or(0), options.quiet)
                     .with_clock(earlier, self.budget.map(|it| it + earlier));
             }
             Phase::SweepEnded(swept) => {
                 self.progress.finish();
-                self.progress = Progress::without_end(answer.quiet);
+                self.progress = Progress::without_end(options.quiet);
                 self.events.flush();
-                if let (Some(path), Some(searched)) = (&self.command.corpus, &swept.searched) {
+                if let (Some(path), Some(searched)) = (&self.session.corpus, &swept.searched) {
                     outputs::defer_error(corpus::write(path, &searched.corpus));
                 }
             }
@@ -143,7 +143,7 @@ impl Listener for Observer<'_> {
                 self.progress.tick(&text);
                 self.status.set(&text);
             }
-            Phase::InvestigationTimedOut { .. } if answer.quiet => {}
+            Phase::InvestigationTimedOut { .. } if options.quiet => {}
             Phase::InvestigationTimedOut { seed, limit } => {
                 let text = format!(
                     "note: the steps of seed {seed} could not be described within {} s; a longer `--run-timeout` allows more time",
@@ -155,7 +155,7 @@ impl Listener for Observer<'_> {
     }
 
     fn store_kept(&mut self, run: KeptRun<'_>) -> PathBuf {
-        self.command.regressions.store(&run)
+        self.session.regressions.store(&run)
     }
 
     fn run_ended(&mut self, ended: &Ended, totals: &Totals) -> ControlFlow<()> {
@@ -166,7 +166,7 @@ impl Listener for Observer<'_> {
         progress.at(totals.runs, totals.failing());
         let drawn = drawn_flags(description, ended.run.seed);
         events.emit(&event_of(description, &drawn, ended));
-        if self.command.verdict.verbose {
+        if self.session.verdict.verbose {
             progress.aside(|| note(&line_of(&drawn, ended)));
         }
         let Ok(outcomes) = &ended.outcomes else {
@@ -176,7 +176,7 @@ impl Listener for Observer<'_> {
         let subject = self.subjects[ended.run.plan];
 
         self.seen.add_checkers(&outcomes.verdict);
-        let is_busier = |(run, busiest): &(Run, Outcomes)| {
+        let is_busier = |(run, busiest): &(Run, RunResult)| {
             (activity(outcomes), *run) > (activity(busiest), ended.run)
         };
         if self.seen.busiest.as_ref().is_none_or(is_busier) {
@@ -196,7 +196,7 @@ impl Listener for Observer<'_> {
             }
             kept(write_history(
                 &self
-                    .command
+                    .session
                     .directory()
                     .join(RUNS)
                     .join(outcomes.seed.to_string()),
@@ -223,7 +223,7 @@ impl Listener for Observer<'_> {
 
 impl Seen {
     /// Returns the busiest run, if it has a trace already.
-    pub(super) fn recorded(&self) -> Option<&Outcomes> {
+    pub(super) fn recorded(&self) -> Option<&RunResult> {
         let (_, outcomes) = self.busiest.as_ref()?;
         outcomes.trace.is_some().then_some(outcomes)
     }
@@ -310,8 +310,8 @@ impl Seen {
 }
 
 /// Counts the kinds of faults in a run, and its successful operations.
-fn activity(run: &Outcomes) -> (usize, u64) {
-    let kinds = run.faults.faults.values().filter(|it| it.count > 0);
+fn activity(run: &RunResult) -> (usize, u64) {
+    let kinds = run.coverage.faults.values().filter(|it| it.count > 0);
     (kinds.count(), run.operations.ok)
 }
 

@@ -14,7 +14,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::Finding;
 use tribunal_engine::investigate::shrink::Budget;
 use tribunal_engine::investigate::{Effort, Investigator};
-use tribunal_engine::judge::{LIVENESS, Outcomes, judges_ends};
+use tribunal_engine::judge::{LIVENESS, RunResult, judges_ends};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload;
 use tribunal_engine::search::sweep::{self, Run};
@@ -110,7 +110,7 @@ impl Subject for Scout<'_> {
         self.plan.repeat()
     }
 
-    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.plan.run(seed, record, stop)
     }
 
@@ -269,13 +269,13 @@ impl DeepSearch {
             &AtomicBool::new(false),
             &mut |ended, _| {
                 self.sample.runs += 1;
-                let fails = |run: &Outcomes| {
+                let fails = |run: &RunResult| {
                     run.verdict.answer() == Answer::Invalid
                         && (self.checks_liveness || run.violated != LIVENESS)
                 };
                 match ended.outcomes.as_deref() {
                     Ok(run) if !fails(run) => {}
-                    Ok(run) => failing.push((run.tally.events, ended.run, run.violated.clone())),
+                    Ok(run) => failing.push((run.stats.events, ended.run, run.violated.clone())),
                     Err(_) => failing.push((0, ended.run, String::new())),
                 }
 

@@ -1,7 +1,7 @@
 //! A plan as a subject of the engine.
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::{LeftOut, Selection};
@@ -87,7 +87,7 @@ impl Subject for Plan {
         Repeat::Steps(self)
     }
 
-    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         runner(self.protocol).run(self, seed, record, stop)
     }
 

@@ -1,7 +1,7 @@
 //! Tests that each workload finds bugs in the protocols that serve it, and has the size that was asked for.
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::plan::workload::{Entry, Options, System};
 use tribunal_engine::subject::Subject;
@@ -56,7 +56,7 @@ fn clusters_show_the_probes_of_their_workloads_and_bugs_are_found() {
             assert_eq!(run.verdict.answer(), Answer::Valid, "{}", workload.name);
         }
         for probe in workload.probes {
-            let seen = |run: &&Outcomes| probe.seen_in(&run.history);
+            let seen = |run: &&RunResult| probe.seen_in(&run.history);
             let hits = under_faults.iter().filter(seen).count();
             assert!(hits >= SEEDS / 2, "{}: {probe:?} {hits}", workload.name);
             let hits = in_fair_weather.iter().filter(seen).count();

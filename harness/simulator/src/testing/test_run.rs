@@ -13,7 +13,7 @@ use tribunal_engine::conclude::verdict::Status;
 use tribunal_engine::driver::{Listener, Phase, Requested, ShrinkLimits, Test};
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::investigate::finding::{Finding, Replay};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::search::sweep::{self, Options};
 use tribunal_engine::search::totals::{Ended, Totals};
 use tribunal_engine::subject::Subject;
@@ -52,7 +52,7 @@ const SHRINK: ShrinkLimits = ShrinkLimits {
 /// Feeds the watchdog until a run fails. Shrinking that run may take any time.
 enum Watch {
     Running(Sender<()>),
-    Failed(Box<Outcomes>),
+    Failed(Box<RunResult>),
 }
 
 impl Watch {
@@ -63,7 +63,7 @@ impl Watch {
         }
     }
 
-    fn failing_run(self) -> Option<Box<Outcomes>> {
+    fn failing_run(self) -> Option<Box<RunResult>> {
         match self {
             Self::Running(_) => None,
             Self::Failed(run) => Some(run),
@@ -166,7 +166,7 @@ impl TestRun<'_> {
         Err(Failure::of_doubts(&conclusion.decision, report))
     }
 
-    fn failure(&self, failing: &Outcomes, finding: Option<Finding>) -> Failure {
+    fn failure(&self, failing: &RunResult, finding: Option<Finding>) -> Failure {
         let seed = failing.seed;
         let violated = failing.violated.clone();
         let reason = Reason::Invalid { seed, violated };

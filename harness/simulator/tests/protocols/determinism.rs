@@ -69,7 +69,7 @@ fn a_recorded_run_replays_from_its_file() {
             crashes.any(|crash| crash.contains(how))
         };
         let (torn, reordered) = (crashed("tearing"), crashed("losing writes"));
-        let (cut, lost) = (outcomes.tally.steps_cut > 0, outcomes.tally.writes_lost > 0);
+        let (cut, lost) = (outcomes.stats.steps_cut > 0, outcomes.stats.writes_lost > 0);
         [cut, lost, torn, reordered]
     });
     let had = |index: usize| checked.iter().any(|seen| seen[index]);

@@ -7,7 +7,7 @@ mod soundness;
 mod transactions;
 mod variations;
 
-use tribunal_engine::judge::outcomes::Outcomes;
+use tribunal_engine::judge::outcomes::RunResult;
 use tribunal_engine::subject::Subject;
 use tribunal_simulator::plan::{Driver, Plan};
 
@@ -21,6 +21,6 @@ fn plan(workload: &str, driver: Driver) -> Plan {
     }
 }
 
-fn run(plan: &Plan, seed: u64) -> Outcomes {
+fn run(plan: &Plan, seed: u64) -> RunResult {
     plan.run(seed, false, &|| false)
 }

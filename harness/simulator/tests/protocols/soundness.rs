@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::properties_for;
-use tribunal_engine::judge::outcomes::{LINEARIZABILITY, Outcomes};
+use tribunal_engine::judge::outcomes::{LINEARIZABILITY, RunResult};
 use tribunal_protocols::registry::Protocol;
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::runner;
@@ -41,12 +41,12 @@ fn is_in_reach(protocol: &str, probe: &str) -> bool {
     }
 }
 
-fn runs(plan: &Plan, seeds: Range<u64>) -> Vec<Outcomes> {
+fn runs(plan: &Plan, seeds: Range<u64>) -> Vec<RunResult> {
     let seeds: Vec<u64> = seeds.collect();
     on_two_threads(&seeds, |seed| run(plan, seed))
 }
 
-fn valid_runs(plan: &Plan, seeds: Range<u64>) -> Vec<Outcomes> {
+fn valid_runs(plan: &Plan, seeds: Range<u64>) -> Vec<RunResult> {
     let runs = runs(plan, seeds);
     for run in &runs {
         let (answer, why) = (run.verdict.answer(), &run.verdict.sentences);

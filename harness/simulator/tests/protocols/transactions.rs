@@ -3,7 +3,7 @@
 
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::{Answer, CheckRequest, check_history};
-use tribunal_engine::judge::outcomes::{Outcomes, broken_isolation};
+use tribunal_engine::judge::outcomes::{RunResult, broken_isolation};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_simulator::plan::Plan;
 use tribunal_test_support::on_two_threads;
@@ -38,7 +38,7 @@ fn level(name: &str) -> Isolation {
     name.parse().expect("it is a level")
 }
 
-fn has_level(outcomes: &Outcomes, isolation: Isolation) -> bool {
+fn has_level(outcomes: &RunResult, isolation: Isolation) -> bool {
     let request = CheckRequest {
         isolation: Some(isolation.into()),
         ..CheckRequest::new("txn-list-append")

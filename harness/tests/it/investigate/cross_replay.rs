@@ -51,7 +51,7 @@ mod under_madsim {
             let runs = (0..5).map(|seed| plan.run(seed, true, &|| false));
             let cut = runs.map(|run| {
                 agree(&run.trace.unwrap(), protocol.name);
-                run.tally.steps_cut
+                run.stats.steps_cut
             });
             assert!(cut.sum::<u64>() > 0, "{}: no step was cut", protocol.name);
         }

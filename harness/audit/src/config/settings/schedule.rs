@@ -1,5 +1,7 @@
 //! Turns the tables `[[schedule]]` into rounds of faults.
 
+use std::time::Duration;
+
 use tribunal_engine::plan::nemesis::{Family, ScheduledRound, Target};
 use tribunal_engine::util::quantity;
 
@@ -42,8 +44,8 @@ impl ScheduleTable {
             }
         };
         Ok(ScheduledRound {
-            at_us: microseconds(&self.at)?,
-            duration_us: microseconds(&self.duration)?,
+            at: time(&self.at)?,
+            duration: time(&self.duration)?,
             family,
             target,
         })
@@ -93,10 +95,10 @@ fn target(of: &Spanned<Names>, settings: &Settings) -> Result<Target, ConfigErro
     Ok(Target::Nodes(named))
 }
 
-fn microseconds(time: &Text) -> Result<u64, ConfigError> {
+fn time(time: &Text) -> Result<Duration, ConfigError> {
     let parsed = quantity::duration(time.get_ref());
     let duration = parsed.map_err(|error| wrong(time, error.to_string()))?;
     let is_short = duration.as_millis() <= DURATION_MS_MAX.into();
     ensure(is_short, time, "a time in a schedule must be at most 24h")?;
-    Ok(duration.as_micros() as u64)
+    Ok(duration)
 }

@@ -97,15 +97,15 @@ impl Audit {
         let Pace { calm_us, fault_us } = self.settings.pace;
         let rounds = Duration::from_micros(3 * (calm_us.1 + fault_us.1));
         let repeated = faults.repeated.iter().flat_map(|earlier| &earlier.faults);
-        let repeated = repeated.map(|(at_us, _)| *at_us);
+        let repeated = repeated.map(|(at_us, _)| Duration::from_micros(*at_us));
         let ends = faults
             .schedule
             .iter()
-            .map(|round| round.at_us + round.duration_us)
+            .map(|round| round.at + round.duration)
             .chain(repeated);
         match (ends.max(), &faults.nemesis) {
             _ if self.options.self_test => SELF_TEST_RUN,
-            (Some(end_us), _) => Duration::from_micros(end_us) + AFTER_SCHEDULE,
+            (Some(end), _) => end + AFTER_SCHEDULE,
             (None, Selection::None) => Duration::from_secs(10),
             _ => rounds.clamp(Duration::from_secs(20), Duration::from_secs(30)),
         }
@@ -139,7 +139,7 @@ impl Audit {
     pub fn warnings(&self) -> Vec<String> {
         let limit = self.time_limit();
         let late = self.faults.schedule.iter().filter_map(|round| {
-            let (name, at) = (round.family.name, Duration::from_micros(round.at_us));
+            let (name, at) = (round.family.name, round.at);
             (at >= limit).then(|| format!(
                 "warning: the fault `{name}` is scheduled at {at:?}, but the run ends at {limit:?}; raise or remove --time-limit"
             ))

@@ -165,7 +165,7 @@ impl Cluster {
             evidence,
             bypass,
             traffic: run.network.traffic().into(),
-            faults: driven.faults,
+            coverage: driven.coverage,
             log_lengths: nodes.log_lengths,
             printed: nodes.events,
             crash_copies: nodes.crash_copies,

@@ -76,8 +76,10 @@ impl Cluster {
 
         // Evidence, before the probes that disturb the cluster.
         recovery.cluster.save_script(&driven);
-        recovery.cluster.collect_evidence(&mut driven.faults, stop);
-        recovery.probe_hidden_parts(&driven.faults);
+        recovery
+            .cluster
+            .collect_evidence(&mut driven.coverage, stop);
+        recovery.probe_hidden_parts(&driven.coverage);
         driven.end = driver.end().clone();
 
         let stalls = cluster.take_stalls();

@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes, history_of, holds, level, refusals, violated_by};
+use tribunal_engine::judge::{Judged, RunResult, history_of, holds, level, refusals, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
@@ -125,11 +125,11 @@ pub(super) fn judge(
     outcomes.probes.extend(output.probes);
     database::reproduce(&judge.programs(), &run, &outcomes);
     let folder = judge.folder;
-    let outcomes = Outcomes {
+    let outcomes = RunResult {
         violated: violations.first().map(Violation::name).unwrap_or_default(),
         exercised: exercised.into_iter().collect(),
-        tally: run.traffic,
-        faults: run.faults,
+        stats: run.traffic,
+        coverage: run.coverage,
         simulated_us: run.took_us,
         ..outcomes
     };
@@ -220,12 +220,12 @@ fn drop_commands(plan: &Plan, run: &mut EndedRun) {
 }
 
 /// Returns the outcomes of a run, as far as they follow from its history.
-fn unjudged(plan: &Plan, seed: u64, verdict: Verdict, history: History) -> Outcomes {
+fn unjudged(plan: &Plan, seed: u64, verdict: Verdict, history: History) -> RunResult {
     let probes = plan.workload.probes.iter();
     let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
-    Outcomes {
+    RunResult {
         probes: probes.collect(),
-        ..Outcomes::new(seed, history, verdict)
+        ..RunResult::new(seed, history, verdict)
     }
 }
 

@@ -6,7 +6,7 @@
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::investigate::regression::FailureKind;
 use tribunal_engine::judge::anomaly::involved;
-use tribunal_engine::judge::{Outcomes, judges_ends};
+use tribunal_engine::judge::{RunResult, judges_ends};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Fault, NodeNames};
 use tribunal_engine::run::coverage::Coverage;
@@ -22,7 +22,7 @@ use crate::server::violations::{Phase, Violation, Violations};
 use crate::world::Unfinished;
 
 /// Returns a run that is invalid if it has recorded a violation, and otherwise unknown.
-pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
+pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> RunResult {
     let mut coverage = Coverage::default();
     for fault in run
         .events
@@ -56,8 +56,8 @@ pub(crate) fn judge(plan: &Plan, seed: u64, run: Unfinished) -> Outcomes {
     }
     parts.extend(violations.iter().map(Violation::verdict));
     parts.push(cut_short(STOPPED.to_owned()));
-    let mut run = Outcomes::new(seed, history, Verdict::merge("run", parts));
-    run.faults = coverage;
+    let mut run = RunResult::new(seed, history, Verdict::merge("run", parts));
+    run.coverage = coverage;
     run.violated = FailureKind::of_run(&run).unwrap_or_default().property;
     run
 }

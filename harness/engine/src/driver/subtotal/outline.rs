@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::property;
 
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::evidence::Limit;
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
@@ -158,7 +158,7 @@ impl Subject for Absent {
         String::new()
     }
 
-    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.observe(seed, stop).outcomes
     }
 

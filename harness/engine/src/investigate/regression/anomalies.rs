@@ -15,7 +15,7 @@ use super::symptom::{FailureKind, parts};
 use crate::judge::anomaly::decisive;
 use crate::judge::culprits::{culprits, wrong_answer};
 use crate::judge::level::{STALE_READ, convergence};
-use crate::judge::{Outcomes, history_of, holds};
+use crate::judge::{RunResult, history_of, holds};
 use crate::subject::Subject;
 
 /// The most times that one checker judges one run.
@@ -101,7 +101,7 @@ pub(super) fn covers_recovery(history: &History, items: &BTreeSet<(Value, Value)
 /// Returns the number of elements or updates that a failure affects in a run, unless they cannot be counted.
 pub fn damage(
     subject: &dyn Subject,
-    run: &Outcomes,
+    run: &RunResult,
     symptom: &FailureKind,
     stop: &dyn Fn() -> bool,
 ) -> Option<usize> {
@@ -130,7 +130,7 @@ pub fn damage(
 /// still invalid if its counterexample cannot be removed.
 pub(super) struct Anomalies<'a> {
     subject: &'a dyn Subject,
-    run: &'a Outcomes,
+    run: &'a RunResult,
     stop: &'a dyn Fn() -> bool,
     last: Verdict,
     checks: usize,
@@ -143,7 +143,7 @@ pub(super) struct Anomalies<'a> {
 impl<'a> Anomalies<'a> {
     pub(super) fn new(
         subject: &'a dyn Subject,
-        run: &'a Outcomes,
+        run: &'a RunResult,
         part: &Verdict,
         stop: &'a dyn Fn() -> bool,
     ) -> Self {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_checkers::{Answer, Verdict};
 
 use super::symptom::{as_stored, property_of};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::evidence::Evidence;
 use crate::run::assertions::{Assertion, Assertions};
 
@@ -23,7 +23,7 @@ pub struct Checks {
 }
 
 impl Checks {
-    pub(crate) fn add(&mut self, run: &Outcomes, evidence: &Evidence) {
+    pub(crate) fn add(&mut self, run: &RunResult, evidence: &Evidence) {
         self.add_verdict(&run.verdict);
         self.assertions.add(&evidence.assertions);
         for (name, count) in &run.exercised {

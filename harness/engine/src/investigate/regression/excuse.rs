@@ -17,7 +17,7 @@ use super::anomalies::{Anomalies, counterexample, covers_recovery, damaged};
 use super::rerun::Rerun;
 use super::symptom::{FailureKind, parts};
 use crate::judge::evidence::{Evidence, Limit};
-use crate::judge::{Outcomes, holds};
+use crate::judge::{RunResult, holds};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
@@ -35,7 +35,7 @@ const KNOWN: &str = "known failure";
 const RUN: &str = "run";
 
 /// Returns the fingerprints of the accepted failures that a run has shown.
-pub fn known_in(run: &Outcomes) -> impl Iterator<Item = &String> {
+pub fn known_in(run: &RunResult) -> impl Iterator<Item = &String> {
     let known = run
         .verdict
         .parts
@@ -83,7 +83,7 @@ struct Review<'a> {
     subject: &'a dyn Subject,
     accepted: &'a [Regression],
     layout: &'a Layout,
-    run: &'a Outcomes,
+    run: &'a RunResult,
     script: Option<&'a Script>,
     stop: &'a dyn Fn() -> bool,
     acceptances: BTreeMap<FailureKind, Option<Acceptance<'a>>>,
@@ -183,7 +183,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
     /// Replaces the verdict of a run by that on everything but its accepted failures.
     fn excuse(
         &self,
-        run: &mut Outcomes,
+        run: &mut RunResult,
         script: Option<&Script>,
         stop: &dyn Fn() -> bool,
     ) -> Losses {
@@ -213,7 +213,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
 
         if losses.is_cut_short {
             // Only complete runs count towards the coverage that a pass needs.
-            run.faults = Coverage::default();
+            run.coverage = Coverage::default();
 
             // The other checks need the end of the run.
             let needs_no_end = |it: &Verdict| {
@@ -249,7 +249,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         run
     }
 
-    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> RunResult {
         self.subject.run(seed, record, stop)
     }
 
@@ -291,7 +291,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
 
     fn check_again(
         &self,
-        run: &Outcomes,
+        run: &RunResult,
         checker: &str,
         history: &History,
         stop: &dyn Fn() -> bool,
@@ -303,11 +303,11 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         self.subject.remove_files(seed);
     }
 
-    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+    fn artifacts(&self, run: &RunResult) -> Artifacts {
         self.subject.artifacts(run)
     }
 
-    fn timeline(&self, run: &Outcomes, stop: &dyn Fn() -> bool) -> Option<Timeline> {
+    fn timeline(&self, run: &RunResult, stop: &dyn Fn() -> bool) -> Option<Timeline> {
         self.subject.timeline(run, stop)
     }
 }
@@ -315,7 +315,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
 impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S> {
     fn run_script(
         &self,
-        original: &Outcomes,
+        original: &RunResult,
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,
@@ -328,7 +328,7 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
         Some(run)
     }
 
-    fn script(&self, run: &Outcomes) -> Option<Script> {
+    fn script(&self, run: &RunResult) -> Option<Script> {
         self.scripted().script(run)
     }
 

@@ -11,7 +11,7 @@ use tribunal_histories::{History, NodeId, Process};
 
 use super::rerun::Rerun;
 use super::symptom::FailureKind;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::nemesis::recorded::held_node;
 use crate::plan::nemesis::{DELAY_CAUSE, Fault, NodeNames, RESTART, STOP, USER_PREFIX};
 use crate::plan::script::{Layout, Script};
@@ -253,7 +253,7 @@ impl Needs {
         &self,
         symptom: &FailureKind,
         subject: &dyn Subject,
-        (run, script): (&Outcomes, Option<&Script>),
+        (run, script): (&RunResult, Option<&Script>),
         stop: &dyn Fn() -> bool,
     ) -> bool {
         if self.0.is_empty() {

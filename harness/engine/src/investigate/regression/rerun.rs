@@ -6,7 +6,7 @@ use tribunal_checkers::Answer;
 
 use super::anomalies::Anomalies;
 use super::symptom::{FailureKind, parts, property_of};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::script::Script;
 use crate::subject::{Attempt, Repeat, Subject};
 
@@ -16,7 +16,7 @@ static NUMBER: AtomicUsize = AtomicUsize::new(1 << 30);
 /// A run that has a symptom.
 pub struct Rerun<'a> {
     pub subject: &'a dyn Subject,
-    pub run: &'a Outcomes,
+    pub run: &'a RunResult,
     pub symptom: &'a FailureKind,
     pub stop: &'a dyn Fn() -> bool,
 }

@@ -16,7 +16,7 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::judge::anomaly::{Anomaly, decisive};
 use crate::judge::level::{DIVERGENCE, INCONSISTENT, LOST_WRITE, STALE_READ};
-use crate::judge::{Outcomes, violated_by};
+use crate::judge::{RunResult, violated_by};
 use crate::plan::declarations::{Effect, effect_of};
 
 /// The words around the group in a signature. A symptom keeps no punctuation.
@@ -71,7 +71,7 @@ pub(crate) fn as_stored(property: &str) -> String {
 
 impl FailureKind {
     /// Returns the symptom that the report on a run would show, if the run fails.
-    pub fn of_run(run: &Outcomes) -> Option<Self> {
+    pub fn of_run(run: &RunResult) -> Option<Self> {
         let mut parts = parts(&run.verdict).iter();
         Self::of(
             &run.history,

@@ -5,7 +5,7 @@ use tribunal_histories::{EventRecord, History, Kind, Process, Value};
 
 use super::*;
 use crate::judge::evidence::Evidence;
-use crate::judge::{Outcomes, history_of};
+use crate::judge::{RunResult, history_of};
 use crate::plan::nemesis::NodeNames;
 use crate::plan::script::Layout;
 use crate::plan::workload::Entry;
@@ -136,7 +136,7 @@ impl Subject for Register {
         Repeat::Seed
     }
 
-    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> RunResult {
         let events = self.0.iter().flat_map(|&(function, kind, value)| {
             let event = |kind, value| {
                 EventRecord::new(Process::Client(0), kind, function, Value::Nil, value)
@@ -150,7 +150,7 @@ impl Subject for Register {
         });
         let history = history_of(events.collect());
         let verdict = check_history(&history, &CheckRequest::new("register"), stop).unwrap();
-        Outcomes::new(seed, history, Verdict::merge("run", vec![verdict]))
+        RunResult::new(seed, history, Verdict::merge("run", vec![verdict]))
     }
 
     fn command(&self, _: u64) -> String {

@@ -9,7 +9,7 @@ use tracing::trace;
 
 use super::Shrinker;
 use super::trials::in_parallel;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::script::Script;
 use crate::subject::Attempt;
 use crate::util::log::SHRINKER;
@@ -30,7 +30,7 @@ impl Shrinker<'_> {
         &mut self,
         count: usize,
         candidate: &Candidate<'_>,
-    ) -> Option<(usize, (Attempt, Outcomes))> {
+    ) -> Option<(usize, (Attempt, RunResult))> {
         let count = count.min(self.attempts_max - self.state.tried);
         let (trials, left) = (self.trials, self.work_max.saturating_sub(self.work));
         let meters = Vec::from_iter((0..count).map(|_| AtomicU64::new(0)));

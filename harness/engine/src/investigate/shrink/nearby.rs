@@ -20,7 +20,7 @@ use super::cuts::renamings;
 use super::pace::{Pace, longest_outage_us};
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::judge::evidence::{Evidence, Limit};
 use crate::plan::nemesis::MemberChange;
 use crate::plan::script::Script;
@@ -37,7 +37,7 @@ const RUNS_MIN: usize = 6;
 pub struct Nearby {
     pub state: State,
     /// The run that fails, and its script. If none does, the run has only its seed.
-    pub run: Outcomes,
+    pub run: RunResult,
     pub script: Script,
     /// The evidence of the valid runs.
     pub evidence: Evidence,
@@ -79,12 +79,12 @@ pub fn search_near(
     subject: &dyn Scripted,
     (seed, script): (u64, &Script),
     allowance: Allowance,
-    fails: &(dyn Fn(&Outcomes) -> bool + Sync),
+    fails: &(dyn Fn(&RunResult) -> bool + Sync),
     stop: &dyn Fn() -> bool,
 ) -> Nearby {
     let search = |scripts, is_fitted| Search {
         subject,
-        original: Outcomes::new(seed, History::default(), Verdict::merge("run", Vec::new())),
+        original: RunResult::new(seed, History::default(), Verdict::merge("run", Vec::new())),
         scripts,
         is_fitted,
         allowance,
@@ -127,15 +127,15 @@ pub fn search_near(
 /// The runs near a stored script, or near its fitted forms, which take turns.
 struct Search<'a> {
     subject: &'a dyn Scripted,
-    original: Outcomes,
+    original: RunResult,
     scripts: Vec<Script>,
     is_fitted: bool,
     allowance: Allowance,
-    fails: &'a (dyn Fn(&Outcomes) -> bool + Sync),
+    fails: &'a (dyn Fn(&RunResult) -> bool + Sync),
     seen: Mutex<Seen>,
     /// The number of variants that have run.
     done: usize,
-    found: Option<(Attempt, Outcomes)>,
+    found: Option<(Attempt, RunResult)>,
 }
 
 impl Search<'_> {
@@ -192,7 +192,7 @@ impl Search<'_> {
     }
 
     /// Runs a variant, and returns the run if it fails.
-    fn trial(&self, number: usize, stop: &dyn Fn() -> bool) -> Option<(Attempt, Outcomes)> {
+    fn trial(&self, number: usize, stop: &dyn Fn() -> bool) -> Option<(Attempt, RunResult)> {
         let (subject, seed) = (self.subject, self.original.seed);
         let (script, attempt) = self.variant(number);
         let Observed {
@@ -342,14 +342,14 @@ impl Search<'_> {
 }
 
 /// Returns a node that served no client after the faults of an otherwise valid run.
-fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
+fn unrecovered_node(run: &RunResult, script: &Script) -> Option<NodeId> {
     if run.verdict.answer() != Answer::Valid {
         return None;
     }
 
     // A script repeats its final reads only at nodes that have served before, and one early attempt proves nothing.
     let has_workload = script.workload_until_us.is_some();
-    run.faults
+    run.coverage
         .unrecovered_nodes()
         .find(|(_, operations)| has_workload || operations.all.ok > 0)
         .map(|(node, _)| *node)
@@ -369,7 +369,7 @@ fn member_changes(script: &Script) -> usize {
 struct Seen {
     has_started: bool,
     /// The run of the script itself.
-    exact: Option<Outcomes>,
+    exact: Option<RunResult>,
     /// True if the last run has no verdict, and some of its operations did not succeed.
     lacks_success: bool,
     /// True if the script itself has operations, and all of them were refused.
@@ -407,13 +407,13 @@ impl Seen {
     }
 
     /// Counts the reads and updates of a run, apart from those that a healthy system may refuse.
-    fn count_operations(&mut self, subject: &dyn Scripted, run: &Outcomes) {
+    fn count_operations(&mut self, subject: &dyn Scripted, run: &RunResult) {
         if !subject.has_real_programs() {
             return;
         }
 
         let declarations = subject.declarations();
-        for (function, ended) in &run.faults.operations {
+        for (function, ended) in &run.coverage.operations {
             let operation = declarations.of(function);
             if operation.never_updates() {
                 self.reads += *ended;
@@ -426,7 +426,7 @@ impl Seen {
     fn add(
         &mut self,
         number: usize,
-        run: &Outcomes,
+        run: &RunResult,
         mut evidence: Evidence,
         happened: Option<Script>,
     ) {

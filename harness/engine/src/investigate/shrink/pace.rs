@@ -10,7 +10,7 @@ use std::iter::successors;
 
 use tribunal_histories::{History, Kind, NodeId, Outcome, Process};
 
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::{Fault, Grudge};
 use crate::plan::script::parts::Part;
@@ -50,7 +50,7 @@ impl Pace {
     pub(super) fn measure(
         subject: &dyn Scripted,
         script: &Script,
-        run: &Outcomes,
+        run: &RunResult,
         stop: &dyn Fn() -> bool,
     ) -> Option<Self> {
         let mut layout = subject.layout();
@@ -217,7 +217,7 @@ fn probe_operation(
 struct Probe<'a> {
     subject: &'a dyn Scripted,
     script: &'a Script,
-    run: &'a Outcomes,
+    run: &'a RunResult,
     layout: Layout,
     operation: ScriptedOperation,
     attempts: Cell<usize>,

@@ -16,16 +16,16 @@ use crate::subject::Observed;
 /// Forty writes and three partitions. A run fails if the function says so.
 struct Fake(fn(&Script, u64) -> bool, Option<Affinity>);
 
-pub(super) fn failing_run() -> Outcomes {
+pub(super) fn failing_run() -> RunResult {
     let counterexample = Counterexample::Cluster {
         step: 0,
         nodes: Vec::new(),
     };
     let verdict = Verdict::new("stale", Judgement::Invalid { counterexample }, Vec::new());
-    Outcomes {
+    RunResult {
         violated: "stale".to_owned(),
         simulated_us: 40_000,
-        ..Outcomes::new(7, History::default(), verdict)
+        ..RunResult::new(7, History::default(), verdict)
     }
 }
 
@@ -48,7 +48,7 @@ fn partition(at_us: u64) -> [(u64, Fault); 2] {
 }
 
 impl Scripted for Fake {
-    fn script(&self, _: &Outcomes) -> Option<Script> {
+    fn script(&self, _: &RunResult) -> Option<Script> {
         Some(Script {
             operations: (0..40).map(write).collect(),
             faults: [1_000, 11_000, 21_000]
@@ -61,7 +61,7 @@ impl Scripted for Fake {
 
     fn run_script(
         &self,
-        _: &Outcomes,
+        _: &RunResult,
         script: &Script,
         attempt: Attempt,
         _: &dyn Fn() -> bool,
@@ -69,7 +69,7 @@ impl Scripted for Fake {
         let outcomes = if self.0(script, attempt.variation) {
             failing_run()
         } else {
-            Outcomes::new(7, History::default(), holds("stale", "", 1))
+            RunResult::new(7, History::default(), holds("stale", "", 1))
         };
         Some(Observed::new(outcomes, Evidence::default()))
     }
@@ -183,7 +183,7 @@ impl Slow {
     }
 
     fn shrunk(&self, earlier: Option<&Script>, attempts_max: usize) -> Script {
-        let original = Outcomes {
+        let original = RunResult {
             simulated_us: Self::WAIT_US,
             ..failing_run()
         };
@@ -198,7 +198,7 @@ impl Slow {
 }
 
 impl Scripted for Slow {
-    fn script(&self, _: &Outcomes) -> Option<Script> {
+    fn script(&self, _: &RunResult) -> Option<Script> {
         let mut script = Script {
             operations: (0..500).map(write).collect(),
             healed_us: 1_000_000,
@@ -224,7 +224,7 @@ impl Scripted for Slow {
 
     fn run_script(
         &self,
-        _: &Outcomes,
+        _: &RunResult,
         script: &Script,
         _: Attempt,
         _: &dyn Fn() -> bool,
@@ -234,7 +234,7 @@ impl Scripted for Slow {
         } else {
             self.wasted
                 .fetch_add(script.wait_us.is_none().into(), Ordering::Relaxed);
-            Outcomes::new(7, History::default(), holds("stale", "", 1))
+            RunResult::new(7, History::default(), holds("stale", "", 1))
         };
         outcomes.simulated_us = script.wait_us.unwrap_or(Self::WAIT_US);
         Some(Observed::new(outcomes, Evidence::default()))

@@ -11,7 +11,7 @@ use tribunal_checkers::transactions::level::Isolation;
 
 use crate::investigate::regression::FailureKind;
 use crate::judge::anomaly::Anomaly;
-use crate::judge::{Outcomes, broken_isolation};
+use crate::judge::{RunResult, broken_isolation};
 use crate::plan::script::Script;
 use crate::subject::{Attempt, Scripted};
 use crate::util::log::SHRINKER;
@@ -30,7 +30,7 @@ const ABORTED_WORK: u64 = 100_000;
 pub(crate) struct Trials<'a> {
     pub(crate) subject: &'a dyn Scripted,
     pub(crate) script: Script,
-    pub(crate) original: &'a Outcomes,
+    pub(crate) original: &'a RunResult,
     /// The number of attempts that have begun.
     pub(crate) attempts: AtomicUsize,
     /// A short wait after the faults that is enough to show the failure.
@@ -46,7 +46,7 @@ impl Trials<'_> {
         shared_us: u64,
         work: &AtomicU64,
         stop: &dyn Fn() -> bool,
-    ) -> Option<(Attempt, Outcomes)> {
+    ) -> Option<(Attempt, RunResult)> {
         let attempt = Attempt {
             number: self.attempts.fetch_add(1, Ordering::Relaxed),
             variation,
@@ -71,7 +71,7 @@ impl Trials<'_> {
         shared_us: u64,
         work: &AtomicU64,
         stop: &dyn Fn() -> bool,
-    ) -> Option<(Attempt, Outcomes)> {
+    ) -> Option<(Attempt, RunResult)> {
         let fails = |script: &Script| {
             let run = self.run(script, variation, shared_us, work, stop);
             run.filter(|(_, run)| self.fails_alike(run))
@@ -84,7 +84,7 @@ impl Trials<'_> {
 
     /// Looks for a much shorter wait after the faults with which the original run still fails.
     pub(crate) fn shorten_wait(&mut self, stop: &dyn Fn() -> bool) {
-        let Outcomes {
+        let RunResult {
             history,
             verdict,
             simulated_us,
@@ -120,7 +120,7 @@ impl Trials<'_> {
         }
     }
 
-    pub(crate) fn violates_the_same(&self, run: &Outcomes) -> bool {
+    pub(crate) fn violates_the_same(&self, run: &RunResult) -> bool {
         if self.subject.has_real_programs() {
             // Without the update that overwrote it, a write that looked stale may turn out to be lost.
             let symptoms = FailureKind::of_run(run).zip(FailureKind::of_run(self.original));
@@ -130,8 +130,8 @@ impl Trials<'_> {
     }
 
     /// Returns whether a run fails for the same reason as the original one.
-    pub(crate) fn fails_alike(&self, run: &Outcomes) -> bool {
-        fn isolation(run: &Outcomes) -> Option<Isolation> {
+    pub(crate) fn fails_alike(&self, run: &RunResult) -> bool {
+        fn isolation(run: &RunResult) -> Option<Isolation> {
             let mut verdicts = run.verdict.parts.iter().chain([&run.verdict]);
             verdicts.find_map(broken_isolation)
         }
@@ -141,7 +141,7 @@ impl Trials<'_> {
 }
 
 /// Runs a numbered trial unless it is cancelled, and returns the run if it fails.
-type Trial<'a> = dyn Fn(usize, &dyn Fn() -> bool) -> Option<(Attempt, Outcomes)> + Sync + 'a;
+type Trial<'a> = dyn Fn(usize, &dyn Fn() -> bool) -> Option<(Attempt, RunResult)> + Sync + 'a;
 
 /// Runs `count` trials, `jobs` at a time, and returns the lowest one that has a result.
 pub(crate) fn in_parallel(
@@ -149,7 +149,7 @@ pub(crate) fn in_parallel(
     count: usize,
     stop: &dyn Fn() -> bool,
     run: &Trial<'_>,
-) -> Option<(usize, (Attempt, Outcomes))> {
+) -> Option<(usize, (Attempt, RunResult))> {
     let (next, lowest) = (&AtomicUsize::new(0), &AtomicUsize::new(count));
     let is_stopped = &AtomicBool::new(stop());
 

@@ -4,7 +4,7 @@ use tribunal_histories::{EventRecord, Process};
 
 use super::*;
 use crate::investigate::regression::FailureKind;
-use crate::judge::Outcomes;
+use crate::judge::RunResult;
 
 /// Builds a history from steps such as `write 1`, `write 2 fail` and `read 1 n2`, which is a settled read. One client
 /// makes all reads, and another all updates up to an `info`.
@@ -34,7 +34,7 @@ fn history(steps: &str) -> History {
     history_of(events)
 }
 
-fn judged(level: &str, steps: &str) -> Outcomes {
+fn judged(level: &str, steps: &str) -> RunResult {
     let model = if steps.contains("append") {
         "list-append"
     } else {
@@ -48,7 +48,7 @@ fn judged(level: &str, steps: &str) -> Outcomes {
         promise.as_ref(),
         &|| false,
     );
-    Outcomes::new(0, history, verdict)
+    RunResult::new(0, history, verdict)
 }
 
 fn symptom(level: &str, steps: &str) -> String {

@@ -87,7 +87,7 @@ impl Lane {
     /// Returns a lane that has only this round.
     pub(super) fn scheduled(seed: u64, key: u64, round: ScheduledRound) -> Self {
         Self {
-            due_us: Some(round.at_us),
+            due_us: Some(round.at.as_micros() as u64),
             scheduled: Some(round),
             seed,
             key,

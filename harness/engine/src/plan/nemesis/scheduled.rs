@@ -1,5 +1,7 @@
 //! Rounds that a user has scheduled: cut off n2 at second 5, for ten seconds.
 
+use std::time::Duration;
+
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
@@ -10,10 +12,10 @@ use super::{Capability, Family, Fault, Grudge, NemesisContext, Plan, RoundContex
 /// A round of faults that begins at a given time.
 #[derive(Clone, Debug)]
 pub struct ScheduledRound {
-    /// When it begins, in microseconds since the start of the run.
-    pub at_us: u64,
+    /// When it begins, since the start of the run.
+    pub at: Duration,
     /// How long its fault lasts.
-    pub duration_us: u64,
+    pub duration: Duration,
     /// The family of its fault.
     pub family: &'static Family,
     /// The nodes that it hits.
@@ -109,7 +111,7 @@ impl ScheduledRound {
         };
         Choice {
             variant: variant.unwrap_or_else(|| draw.pick(self.family.variants)),
-            duration_us: self.duration_us,
+            duration_us: self.duration.as_micros() as u64,
             context,
         }
     }
@@ -129,7 +131,7 @@ impl ScheduledRound {
         // A minority of two nodes is empty, so the plan has no restart.
         if let [(_, Fault::Kill { nodes, .. })] = &**plan {
             let nodes = nodes.clone();
-            plan.push((self.duration_us, Fault::Restart { nodes }));
+            plan.push((self.duration.as_micros() as u64, Fault::Restart { nodes }));
         }
         for (_, fault) in plan {
             if let Some(nodes) = fault.nodes_mut() {
@@ -166,8 +168,8 @@ mod tests {
     fn round(at: u64, family: &str, duration: u64, target: Target) -> ScheduledRound {
         let selection: Selection = family.parse().unwrap();
         ScheduledRound {
-            at_us: at * SECOND,
-            duration_us: duration * SECOND,
+            at: Duration::from_secs(at),
+            duration: Duration::from_secs(duration),
             family: selection.families()[0],
             target,
         }

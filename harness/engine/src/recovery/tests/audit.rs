@@ -9,7 +9,7 @@ use super::SECOND;
 use super::store::{Habits, Mistake, Store, TIMEOUT};
 use crate::conclude::{Doubt, Findings};
 use crate::judge::evidence::Evidence;
-use crate::judge::{LIVENESS, Outcomes, holds};
+use crate::judge::{LIVENESS, RunResult, holds};
 use crate::plan::declarations::{Declarations, Effect, Operation};
 use crate::plan::generator::{Call, Context, Generator, Interpreter, Next, calls, scripted, seq};
 use crate::plan::nemesis::Fault;
@@ -213,7 +213,7 @@ pub(super) fn verdict_of(runs: &[Judged]) -> Answer {
     let subject = Description::new("store", Demands::of_simulation(Entry::find("kv").unwrap()));
     let mut totals = Totals::default();
     for (seed, run) in (0..).zip(runs) {
-        let outcomes = Ok(Outcomes::new(seed, History::default(), run.verdict.clone()).into());
+        let outcomes = Ok(RunResult::new(seed, History::default(), run.verdict.clone()).into());
         totals.record(
             &subject,
             &totals::Ended {

@@ -49,7 +49,7 @@ pub struct Driven {
     /// How the run ended.
     pub end: End,
     /// The faults that had an effect, and the operations that succeeded in spite of them.
-    pub faults: Coverage,
+    pub coverage: Coverage,
     /// The number of events before everything was healed and the final operations began. `None` if that never happened.
     pub healed_after: Option<usize>,
 }
@@ -150,7 +150,7 @@ impl Driver {
         Driven {
             end: self.end.clone(),
             // For example, a cut does not count if no message crossed it.
-            faults: self.orchestrator.coverage().without(&subject.idle_faults()),
+            coverage: self.orchestrator.coverage().without(&subject.idle_faults()),
             healed_after: self.healed_after,
         }
     }

@@ -63,7 +63,7 @@ impl Subject for SlowStart {
         Repeat::Seed
     }
 
-    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _: bool, stop: &dyn Fn() -> bool) -> RunResult {
         let must_wait = |ended: &mut Vec<u64>| seed == 0 && ended.len() < self.overtaken_by;
         let ended = self.ended.lock().unwrap();
         self.changed
@@ -81,7 +81,7 @@ impl Subject for SlowStart {
             |kind, value| EventRecord::new(Process::Client(0), kind, "read", Value::Nil, value);
         let history = history_of(vec![read(Kind::Invoke, Value::Nil), read(Kind::Ok, value)]);
         let verdict = check_history(&history, &CheckRequest::new("register"), stop).unwrap();
-        Outcomes::new(seed, history, Verdict::merge("run", vec![verdict]))
+        RunResult::new(seed, history, Verdict::merge("run", vec![verdict]))
     }
 
     fn command(&self, _: u64) -> String {

@@ -2,7 +2,7 @@
 
 use tribunal_checkers::Spec;
 use tribunal_engine::judge::obligation::Obligation;
-use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, RunResult};
 use tribunal_engine::plan::nemesis::{Capability, Selection};
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::plan::workload::{self, Entry};
@@ -85,7 +85,7 @@ impl<S: Spec> Subject for Plan<S> {
         Repeat::Script(self)
     }
 
-    fn run(&self, seed: u64, _record: bool, _stop: &dyn Fn() -> bool) -> Outcomes {
+    fn run(&self, seed: u64, _record: bool, _stop: &dyn Fn() -> bool) -> RunResult {
         run(self, seed, None).0.outcomes
     }
 
@@ -99,13 +99,13 @@ impl<S: Spec> Subject for Plan<S> {
 }
 
 impl<S: Spec> Scripted for Plan<S> {
-    fn script(&self, original: &Outcomes) -> Option<Script> {
+    fn script(&self, original: &RunResult) -> Option<Script> {
         Some(run(self, original.seed, None).1.split_by_node())
     }
 
     fn run_script(
         &self,
-        original: &Outcomes,
+        original: &RunResult,
         script: &Script,
         attempt: Attempt,
         _: &dyn Fn() -> bool,

@@ -7,7 +7,7 @@ use tribunal_audit::world::{self, JudgedRun, Likeness};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::fingerprint;
 use tribunal_engine::investigate::regression::{FailureKind, file};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::RunResult;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::run::events::Timeline;
 use tribunal_engine::util::command;
@@ -93,7 +93,7 @@ fn of_world<'a>(
 }
 
 /// Says whether a run has the same failure as the one that is stored in a folder.
-fn compared(folder: &Path, run: &Outcomes) -> Option<String> {
+fn compared(folder: &Path, run: &RunResult) -> Option<String> {
     let recorded = file::read(&folder.join(REGRESSION_FILE))
         .ok()?
         .pop()?

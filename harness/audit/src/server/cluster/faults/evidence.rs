@@ -45,7 +45,7 @@ impl Faults {
         let steps = run.plan.schedule.iter().map(|it| {
             1 + usize::from(
                 it.family.changes_members()
-                    || it.family.spec().is_some_and(|it| it.is_momentary) && it.duration_us > 0,
+                    || it.family.spec().is_some_and(|it| it.is_momentary) && !it.duration.is_zero(),
             )
         });
         let planned = earlier.map_or(steps.sum(), |earlier| count(&earlier.faults));

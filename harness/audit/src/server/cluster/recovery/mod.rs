@@ -116,7 +116,7 @@ impl<'a> Recovery<'a> {
         self.cluster.nodes.end(&mut self.cluster.run);
 
         let mut driven = self.driver.outcome(self.cluster);
-        self.conclude(&mut driven.faults);
+        self.conclude(&mut driven.coverage);
         driven
     }
 

@@ -11,7 +11,7 @@ use tribunal_checkers::Answer;
 use tribunal_checkers::transactions::strongest_levels;
 use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Limit, Symptom};
 use tribunal_engine::judge::obligation::{Counts, Obligation};
-use tribunal_engine::judge::{Judged, Outcomes};
+use tribunal_engine::judge::{Judged, RunResult};
 use tribunal_histories::{History, Outcome};
 use tribunal_report::exit::interrupted;
 
@@ -74,7 +74,7 @@ pub(super) fn check(
 }
 
 /// Runs the SQL of a counterexample, if the database outlives the run.
-pub(super) fn reproduce(programs: &Programs<'_>, run: &EndedRun, outcomes: &Outcomes) {
+pub(super) fn reproduce(programs: &Programs<'_>, run: &EndedRun, outcomes: &RunResult) {
     let folder = &programs.folder;
     let Some((arguments, mut script)) = run
         .reproducer

@@ -21,13 +21,13 @@ struct Store {
 }
 
 impl Scripted for Store {
-    fn script(&self, _: &Outcomes) -> Option<Script> {
+    fn script(&self, _: &RunResult) -> Option<Script> {
         None
     }
 
     fn run_script(
         &self,
-        _: &Outcomes,
+        _: &RunResult,
         script: &Script,
         _: Attempt,
         _: &dyn Fn() -> bool,
@@ -67,7 +67,7 @@ impl Scripted for Store {
             Verdict::unknown("stale", "no operation succeeded".to_owned(), Vec::new())
         };
 
-        let mut run = Outcomes::new(7, history_of(events.collect()), verdict);
+        let mut run = RunResult::new(7, history_of(events.collect()), verdict);
         run.simulated_us = SECOND_US;
         Some(Observed::new(run, Evidence::default()))
     }
@@ -101,7 +101,7 @@ fn state((start_s, failover_s): (u64, u64), has_bug: bool, allowance: Allowance)
         failover_s,
         has_bug,
     };
-    let fails = |run: &Outcomes| run.verdict.answer() == Answer::Invalid;
+    let fails = |run: &RunResult| run.verdict.answer() == Answer::Invalid;
     search_near(&store, (7, &script), allowance, &fails, &|| false).state
 }
 

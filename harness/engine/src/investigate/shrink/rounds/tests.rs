@@ -9,7 +9,7 @@ use super::*;
 use crate::investigate::shrink::tests::{failing_run, write};
 use crate::investigate::shrink::{Budget, shrink};
 use crate::judge::evidence::Evidence;
-use crate::judge::{Outcomes, holds};
+use crate::judge::{RunResult, holds};
 use crate::plan::affinity::Affinity;
 use crate::plan::nemesis::{Fault, Grudge, RotationRound};
 use crate::subject::shrinking::Shrinking;
@@ -69,13 +69,13 @@ fn seal(parts: usize) -> i64 {
 }
 
 impl Scripted for Brittle {
-    fn script(&self, _: &Outcomes) -> Option<Script> {
+    fn script(&self, _: &RunResult) -> Option<Script> {
         Some(timed(&original()))
     }
 
     fn run_script(
         &self,
-        _: &Outcomes,
+        _: &RunResult,
         script: &Script,
         attempt: Attempt,
         _: &dyn Fn() -> bool,
@@ -94,7 +94,7 @@ impl Scripted for Brittle {
         let outcomes = if is_whole && has_cause {
             failing_run()
         } else {
-            Outcomes::new(7, History::default(), holds("stale", "", 1))
+            RunResult::new(7, History::default(), holds("stale", "", 1))
         };
         let mut run = Observed::new(outcomes, Evidence::default());
         run.feedback.work = WORK_PER_RUN;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Spec, Verdict};
-use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
+use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, RunResult};
 use tribunal_engine::plan::nemesis::recorded::fault_fields;
 use tribunal_engine::plan::script::Script;
 use tribunal_engine::subject::Observed;
@@ -35,12 +35,12 @@ impl<S: Spec> World<S> {
 
         let (log, monitor) = (self.log(), events::finish());
         let (verdict, violated) = self.judge_with_events(&log, &monitor);
-        let mut outcomes = Outcomes {
+        let mut outcomes = RunResult {
             digest,
             violated,
             exercised: exercised(&monitor),
             simulated_us: log.times_us.last().copied().unwrap_or_default(),
-            ..Outcomes::new(self.full_seed, history, verdict)
+            ..RunResult::new(self.full_seed, history, verdict)
         };
         for (_, fault) in &log.script.faults {
             outcomes
