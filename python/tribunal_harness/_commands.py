@@ -107,7 +107,7 @@ class Tribunal:
         for omission in conclusion.get("omissions", []):
             if omission["kind"] == "real-time":
                 message = (
-                    f"the audit ran in real time, without search, shrinking or replay ({omission['why']}); "
+                    f"{omission['text']}; it has no search, shrinking or replay: "
                     "pass virtual_time=True to fail instead, or real_time=True to accept that"
                 )
                 warnings.warn(message, RealTimeWarning, stacklevel=3)

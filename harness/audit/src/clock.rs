@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::judge::omission::kinds::REAL_TIME;
 
 use crate::Time;
 use crate::world::can_run_worlds;
@@ -36,9 +37,9 @@ impl Clock {
     /// Returns the omission if time is real although the user has not asked for that.
     pub fn fallback(&self) -> Option<Limit> {
         match self {
-            Self::Real(why) if *self != Self::real_as_asked() => {
-                Some(Limit::RealTime { why: why.clone() })
-            }
+            Self::Real(why) if *self != Self::real_as_asked() => Some(REAL_TIME.with(format!(
+                "the audit fell back to real time, which varies the timing less: {why}"
+            ))),
             _ => None,
         }
     }

@@ -43,6 +43,7 @@ pub mod load;
 pub mod log_check;
 mod neighbours;
 pub mod nodes;
+pub mod omissions;
 pub mod output;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/platform.rs")]
 pub mod platform;

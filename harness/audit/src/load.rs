@@ -13,6 +13,7 @@ use tribunal_session::options::values::{CLIENTS_MAX, key_count};
 
 use crate::Availability;
 use crate::clock::Clock;
+use crate::omissions::option_unused;
 
 const CLIENTS_PER_NODE_MAX: usize = 100;
 const USUAL_KEYS: u32 = 3;
@@ -164,7 +165,7 @@ pub fn checked_level(
         }
 
         let option = "--level".to_owned();
-        omissions.push(Limit::OptionUnused { option, why });
+        omissions.push(option_unused(&option, &why));
         Ok(None)
     })
 }

@@ -14,6 +14,7 @@ mod claims;
 mod limits;
 pub mod merged;
 pub mod numbers;
+pub mod omissions;
 pub mod part;
 pub mod plan;
 mod programs;

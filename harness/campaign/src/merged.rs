@@ -10,7 +10,6 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Caveat, Decision, Doubt, Findings};
 use tribunal_engine::driver::Subtotal;
 use tribunal_engine::investigate::regression::Standing;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::search::sweep::Run;
 use tribunal_engine::util::command::{of_trace, program};
 use tribunal_engine::util::quantity::counted;
@@ -32,6 +31,7 @@ use super::plan::ShardPlan;
 use super::schedulers::{has_worker_jobs, resubmit, shell_word};
 use super::shard::{self, PartResult};
 use super::test::Test;
+use crate::omissions::BUILD_NOT_RECORDED;
 
 #[derive(Clone, Debug, Serialize)]
 struct MergedFailure {
@@ -198,7 +198,9 @@ impl Merged {
             if !builds.is_empty() {
                 self.limits
                     .caveats
-                    .push(Caveat::Limit(Limit::BuildNotRecorded));
+                    .push(Caveat::Limit(BUILD_NOT_RECORDED.with(
+                        "the shards were run by an earlier build, and say nothing about this one",
+                    )));
             }
             return Ok(());
         }

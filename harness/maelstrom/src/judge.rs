@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_audit::ending::{cut_short, ending, judge_availability};
 use tribunal_audit::events::{self, JudgedEvents};
+use tribunal_audit::omissions::mismatch_unexplained;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::judge::evidence::{Evidence, Symptom};
@@ -24,6 +25,7 @@ use super::exam::ExamResult;
 use super::plan::Plan;
 use super::setup::{Config, WorldSetup};
 use super::world::{EarlyEnd, MaelstromWorld};
+use crate::omissions::ABSENCE_UNCHECKED;
 
 /// A run whose programs have ended, and that was not judged yet.
 #[derive(Debug, Serialize, Deserialize)]
@@ -56,7 +58,7 @@ impl EndedRun {
         // Overlapping faults are short on purpose.
         if cluster.steering.warm_up.is_some() {
             driven
-                .faults
+                .coverage
                 .faults
                 .values_mut()
                 .for_each(|it| it.too_short = 0);
@@ -169,17 +171,20 @@ fn false_refusals(plan: &Plan, history: &History) -> Vec<Symptom> {
     if answered.is_some_and(|it| {
         level::check(&it, &request, level.as_ref(), stop).answer() == Answer::Invalid
     }) {
-        symptoms.push(Symptom::AbsenceUnchecked);
+        symptoms.push(ABSENCE_UNCHECKED.with(
+            "a read got error 20 for a key that must have had a value, so a write may be lost: \
+                reply `read_ok` with a null value for an absent key, and error 11 for a refusal",
+        ));
     }
 
     let is_mismatch = |end: &EventRecord| code_of(end) == Some(PRECONDITION_FAILED);
     if !plan.allows_stale_reads()
         && refusals::has_false_mismatch(history, &request, is_mismatch, stop)
     {
-        symptoms.push(Symptom::MismatchUnexplained {
-            operation: "cas".to_owned(),
-            error: format!("error {PRECONDITION_FAILED}"),
-        });
+        symptoms.push(mismatch_unexplained(
+            "cas",
+            &format!("error {PRECONDITION_FAILED}"),
+        ));
     }
     symptoms
 }

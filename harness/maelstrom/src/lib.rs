@@ -34,6 +34,7 @@ mod members;
 mod message;
 mod narrative;
 mod network;
+pub mod omissions;
 mod plan;
 mod process;
 mod real_time;

@@ -13,7 +13,7 @@ use tribunal_audit::Time;
 use tribunal_audit::ending::{STOPPED, cut_short};
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_checkers::verdict::Incident;
-use tribunal_engine::judge::evidence::Symptom;
+use tribunal_engine::judge::omission::kinds::no_fresh_copy;
 use tribunal_engine::plan::generator::{Call, Context, Generator, scripted, seq, sleep};
 use tribunal_engine::plan::nemesis::{Fault, Nemesis};
 use tribunal_engine::plan::workload;
@@ -99,7 +99,7 @@ impl ExamPlan {
         let mut exam = Exam::new(self, cluster, stop);
         match given.or_else(|| self.fresh_copy(&setup)) {
             Some(Some(baseline)) => exam.record.baseline = baseline,
-            Some(None) => exam.record.omissions.push(Symptom::NoFreshCopy.into()),
+            Some(None) => exam.record.omissions.push(no_fresh_copy().into()),
             None => {}
         }
         exam.add_run(log.events(), setup.config.concurrency);

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use tribunal_audit::ending::logs_in;
+use tribunal_audit::omissions::replicas_without_clients;
 use tribunal_audit::world::{JudgedApart, RunInput};
 use tribunal_checkers::Answer;
 use tribunal_engine::investigate::finding::{Replay, Shrinking};
 use tribunal_engine::judge::RunResult;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Promise, convergence};
 use tribunal_engine::plan::nemesis::Selection;
 use tribunal_engine::subject::shrinking::Budget;
@@ -33,7 +33,7 @@ impl Subject for Plan {
         let demands = self.demands();
         let mut omissions = self.omissions.clone();
         if self.allows_stale_reads() && affinity.clients < affinity.nodes {
-            omissions.push(Limit::ReplicasWithoutClients);
+            omissions.push(replicas_without_clients());
         }
 
         let disabled_faults = match &self.nemesis {

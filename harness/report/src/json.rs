@@ -113,11 +113,7 @@ pub fn limits(decision: &Decision) -> Value {
 fn omissions(decision: &Decision) -> Vec<Value> {
     let all = decision.all_doubts();
     let omissions = all.iter().filter_map(|doubt| match doubt {
-        Doubt::Omitted(omission) => {
-            let mut json = json!(omission);
-            json["scope"] = json!(omission.scope());
-            Some(json)
-        }
+        Doubt::Omitted(omission) => Some(json!(omission)),
         Doubt::Unmet(unmet) => Some(json!({ "kind": "unmet", "unmet": unmet })),
         _ => None,
     });

@@ -25,8 +25,9 @@ mod unmet;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
-use tribunal_engine::judge::evidence::{IsolationLevels, Limit, Omission};
+use tribunal_engine::judge::evidence::{IsolationLevels, Omission};
 use tribunal_engine::judge::level::Promise;
+use tribunal_engine::judge::omission::kinds::{RDRAND_VISIBLE, REAL_TIME, RUNNING_DATABASE};
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::search::divergence::Divergence;
@@ -76,7 +77,8 @@ impl<'a> Report<'a> {
             .extend(doubts.map(|doubt| Fact::new("also", doubt)));
         for doubt in &Vec::from_iter(decision.tolerated()) {
             // This limits only replays, which a pass does not need.
-            if let Doubt::Omitted(Omission::Limit(Limit::RdrandVisible { .. })) = doubt
+            if let Doubt::Omitted(omission) = doubt
+                && omission.is(&RDRAND_VISIBLE)
                 && decision.status.answer() == Answer::Valid
             {
                 report.statistics.push(Fact::new("note", reason(doubt)));
@@ -119,9 +121,7 @@ impl<'a> Report<'a> {
         for doubt in decision.all_doubts() {
             match doubt {
                 Doubt::Omitted(Omission::Symptom(symptom)) => open.extend(symptom.declaration()),
-                Doubt::Omitted(Omission::Limit(Limit::Harmless { symptom, .. })) => {
-                    _ = declared.insert(symptom)
-                }
+                Doubt::Omitted(Omission::Limit(limit)) => declared.extend(limit.declaration()),
                 _ => {}
             }
         }
@@ -154,7 +154,7 @@ impl<'a> Report<'a> {
         }
 
         let mut omissions = conclusion.subjects.iter().flat_map(|it| &it.omissions);
-        if failures.is_empty() && omissions.any(|it| matches!(it, Limit::RealTime { .. })) {
+        if failures.is_empty() && omissions.any(|it| it.is(&REAL_TIME)) {
             report.headline += "; fell back to real time";
         }
 
@@ -390,7 +390,7 @@ fn held(conclusion: &Conclusion) -> String {
     }
     if subjects
         .iter()
-        .any(|it| it.omissions.contains(&Limit::RunningDatabase))
+        .any(|it| it.omissions.iter().any(|it| it.is(&RUNNING_DATABASE)))
     {
         text += "; no faults were injected, because the database was already running";
     }

@@ -23,6 +23,7 @@ pub mod exporting;
 pub mod names;
 pub mod nearest;
 mod no_return;
+pub mod omissions;
 #[cfg(feature = "cli")]
 #[allow(missing_docs, reason = "only the command line uses it")]
 pub mod options;

@@ -7,17 +7,53 @@
 //! a fault may have left other bytes in them than their node wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::judge::evidence::SkippedCrash;
 use tribunal_engine::plan::nemesis::DiskLoss;
+use tribunal_engine::util::quantity::size;
 use tribunal_histories::{NodeId, NodeSet};
 
 use crate::config::tables::{LogFormat, Tables};
 use crate::platform::copy::copy_folder;
 use crate::platform::disk::DiskOrder;
+
+/// The reason why the files of a crashed node were not compared with other dumps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum SkippedCrash {
+    /// They are not in the node's folder on this machine.
+    OutsideData,
+    /// They could not be copied or dumped.
+    Unreadable,
+    /// Their dump has no committed entry before its newest one.
+    NothingCommitted,
+    /// A fault may have torn or corrupted them.
+    Damaged,
+    /// The operator restarted the cluster, which may discard committed entries.
+    Bootstrapped,
+    /// The copies of later crashes displaced theirs.
+    TooMany { kept: usize },
+    /// The run had reached its limit for copying.
+    TooLarge { bytes_max: u64 },
+}
+
+impl fmt::Display for SkippedCrash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let reason = match *self {
+            Self::OutsideData => "only files in {data} on this machine can be copied",
+            Self::Unreadable => "it failed, or its events could not be read",
+            Self::NothingCommitted => "it had no committed entries to compare",
+            Self::Damaged => "a fault may have torn or corrupted the files",
+            Self::Bootstrapped => "[bootstrap] ran, and may discard committed entries",
+            Self::TooMany { kept } => &format!("a run keeps only its last {kept}"),
+            Self::TooLarge { bytes_max } => &format!("a run copies at most {}", size(bytes_max)),
+        };
+        f.write_str(reason)
+    }
+}
 
 /// The most copies that a run keeps. Each costs a dump.
 const COPIES_MAX: usize = 3;

@@ -12,6 +12,7 @@ use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_engine::judge::evidence::{Effect, Limit};
 use tribunal_engine::judge::level::Promise;
+use tribunal_engine::judge::omission::kinds::DATA_OUTSIDE_DISK;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_engine::plan::nemesis::FamilyKind;
@@ -23,6 +24,9 @@ use super::plan::Plan;
 use crate::Time;
 use crate::config::group::{Group, Probe};
 use crate::config::tables::ONLY_OUTPUT;
+use crate::omissions::{
+    CHANGE_NOT_TRACKED, FAULTS_UNAVAILABLE, SHARED_MAPPING, SHARED_VOLUME_SPARED, service_completed,
+};
 
 /// The result of a control.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -218,10 +222,7 @@ impl Plan {
             return Some(Reason::NoKills.into());
         }
 
-        let no_disks = self
-            .omissions
-            .iter()
-            .find(|it| matches!(it, Limit::FaultsUnavailable { .. }));
+        let no_disks = self.omissions.iter().find(|it| it.is(&FAULTS_UNAVAILABLE));
         let reason = Reason::Omitted(no_disks.filter(|_| control.is_about_disks())?.clone());
         Some(Outcome::Inconclusive { reason })
     }
@@ -322,9 +323,7 @@ impl Plan {
             return reason.into();
         }
 
-        let completed = Limit::ServiceCompleted {
-            service: group.name.clone(),
-        };
+        let completed = service_completed(&group.name);
         // A checker that waits for background work may be waiting for any group, even one with a port.
         let expects_work = !self.settings.eventually_limit().is_zero();
         if plain.totals.evidence.has_limit(&completed) {
@@ -370,12 +369,11 @@ impl Plan {
         let evidence = &planted.totals.evidence;
         let is_absent = |effect| evidence.effect(effect).unwrap_or(0) == 0;
         let is_own = CheckerEntry::named(self.workload.model).is_none();
-        let unreached = evidence.limits().find(|omission| match omission {
-            Limit::FileOutsideDisk { .. } => is_absent(Effect::ChangesLost),
-            Limit::DataOutsideDisk { .. }
-            | Limit::ChangeNotTracked { .. }
-            | Limit::SharedMapping => true,
-            _ => false,
+        let unreached = evidence.limits().find(|it| {
+            let is_outside =
+                it.is(&DATA_OUTSIDE_DISK) && (it.topic.is_some() || is_absent(Effect::ChangesLost));
+            let is_mapped = it.is(&SHARED_VOLUME_SPARED) && it.case == SHARED_MAPPING;
+            is_outside || is_mapped || it.is(&CHANGE_NOT_TRACKED)
         });
         // Only a world sees all files. And data that a built-in checker finds again was stored somewhere.
         let has_no_files = is_absent(Effect::ChangesSeen) && self.time == Time::Virtual && is_own;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::{Evidence, Limit, Omission, Symptom};
+use tribunal_engine::judge::evidence::{Evidence, StopTimeout};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::run::events::{self, Event, Kind, Timeline};
 use tribunal_engine::run::fault_spans::fault_spans;
@@ -157,27 +157,18 @@ impl Builder {
 
     /// Adds the kills that have ended graceful stops.
     fn add_stop_timeouts(&mut self, evidence: &Evidence) {
-        for omission in &evidence.omissions {
-            if let Omission::Symptom(Symptom::StopTimedOut {
-                node,
-                timeout_ms,
-                at_us,
-            })
-            | Omission::Limit(Limit::StopDisturbed {
-                node,
-                timeout_ms,
-                at_us,
-            }) = omission
-            {
-                let lane = self.timeline.lanes.iter().position(|name| name == node);
-                self.add(Event {
-                    at_ns: 1_000 * *at_us as i64,
-                    kind: Kind::Exit,
-                    lane,
-                    text: format!("is killed, because it is still running {timeout_ms} ms after its stop signal"),
-                    ..Event::default()
-                });
-            }
+        for StopTimeout { at, node, timeout } in &evidence.stop_timeouts {
+            let lane = self.timeline.lanes.iter().position(|name| name == node);
+            self.add(Event {
+                at_ns: at.as_nanos() as i64,
+                kind: Kind::Exit,
+                lane,
+                text: format!(
+                    "is killed, because it is still running {} ms after its stop signal",
+                    timeout.as_millis()
+                ),
+                ..Event::default()
+            });
         }
     }
 

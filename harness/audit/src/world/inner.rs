@@ -12,7 +12,8 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tribunal_engine::judge::evidence::{Evidence, Limit};
+use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::omission::kinds::RDRAND_VISIBLE;
 use tribunal_engine::judge::{RunResult, history_of};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::{Observed, Subject};
@@ -25,6 +26,7 @@ use super::outcomes::{self, JudgedRun};
 use super::spool::{self, Unfinished};
 use super::value_probe::ValueLimit;
 use crate::ending::{STOPPED, cut_short};
+use crate::omissions::{IO_URING_REFUSED, MACHINE_LIMITED, TARGETS_NOT_FOUND};
 use crate::{Sources, hindrance, timeline};
 
 /// The internal command that carries out an [`InnerRun`].
@@ -168,11 +170,26 @@ impl InnerRun {
             let mut refusals = Vec::new();
             for gap in serde_json::from_slice::<Vec<Gap>>(&gaps)? {
                 run.evidence.omit(match gap {
-                    Gap::Counter => Limit::CounterVisible,
-                    Gap::Preemption => Limit::NoPreemption,
-                    Gap::Locks(program) => Limit::LocksNotFound { program },
-                    Gap::IoUring => Limit::IoUringRefused,
-                    Gap::Rdrand(program) => Limit::RdrandVisible { program },
+                    Gap::Counter => MACHINE_LIMITED.case(
+                        "counter-visible",
+                        "programs that read the processor's counter see real time, and do not replay: use Linux 6.12 \
+                         or later",
+                    ),
+                    Gap::Preemption => MACHINE_LIMITED.case(
+                        "no-preemption",
+                        "races between two system calls: this machine has no hardware breakpoints to pre-empt threads",
+                    ),
+                    Gap::Locks(program) => TARGETS_NOT_FOUND.case(
+                        "locks-not-found",
+                        format!("races at the locks of {program}: none of its own was found; if it has any, build it \
+                            with Go 1.18 or later"),
+                    ),
+                    Gap::IoUring => IO_URING_REFUSED
+                        .with("a program asked for io_uring and ran without it: use --real-time to test that code"),
+                    Gap::Rdrand(program) => RDRAND_VISIBLE.with(format!(
+                        "{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` \
+                         reports a difference"
+                    )),
                     Gap::Refusal(refusal) => {
                         refusals.push(refusal);
                         continue;

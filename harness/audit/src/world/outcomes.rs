@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt, Expectations, Findings};
-use tribunal_engine::judge::evidence::{Evidence, Limit, Omission};
+use tribunal_engine::judge::evidence::Evidence;
 use tribunal_engine::judge::obligation::{Cause, Obligation};
+use tribunal_engine::judge::omission::kinds::SCHEDULE_INCOMPLETE;
 use tribunal_engine::judge::{Operations, RunResult, RunStats, history_of};
 use tribunal_engine::run::coverage::{Coverage, Topic};
 use tribunal_engine::search::sweep::Finish;
@@ -70,7 +71,7 @@ impl JudgedRun {
                         | Obligation::DiskWrites
                 )
             }
-            Doubt::Omitted(Omission::Limit(Limit::ScheduleIncomplete { .. })) => false,
+            Doubt::Omitted(it) => !it.is(&SCHEDULE_INCOMPLETE),
             _ => true,
         });
     }

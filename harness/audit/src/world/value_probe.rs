@@ -3,10 +3,12 @@
 //! A run without faults writes ever larger values, and reads each at every node. A refusal sets the limit. A system that
 //! was written for numbers may do anything with a text, but one that stores texts must not cut a value or crash.
 
+use crate::omissions::LARGE_VALUE_MISHANDLED;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::plan::script::{Script, ScriptedOperation};
 use tribunal_engine::plan::workload::large_values::{SIZES, is_damaged, padded};
+use tribunal_engine::util::quantity::grouped;
 use tribunal_engine::util::text::shown;
 use tribunal_histories::{History, Kind, Value};
 use tribunal_report::sentences;
@@ -52,10 +54,12 @@ impl ValueProbe {
         match next.filter(|_| stores_texts && verdict.answer() == Answer::Invalid) {
             Some(bytes) => Probed {
                 bytes_max: bytes,
-                symptom: Some(Symptom::LargeValueMishandled {
-                    bytes,
-                    what: shown(sentences::headline(verdict)),
-                }),
+                symptom: Some(LARGE_VALUE_MISHANDLED.with(format!(
+                    "a value of {} bytes was neither stored nor refused ({what}): if clients never write such values, \
+                     set `value_bytes_max` in [faults]",
+                    grouped(bytes),
+                    what = shown(sentences::headline(verdict))
+                ))),
             },
             None => Probed {
                 bytes_max: largest,

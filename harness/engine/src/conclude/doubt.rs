@@ -7,8 +7,9 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::SortedSet;
 
 use crate::conclude::verdict::Status;
-use crate::judge::evidence::{Limit, Omission, Symptom};
+use crate::judge::evidence::{Limit, Omission};
 use crate::judge::obligation::{Need, Row, Unmet};
+use crate::judge::omission::kinds::FINAL_OPERATION_FAILED;
 use crate::run::coverage::Topic;
 use crate::search::sweep::Run;
 use crate::search::totals::Totals;
@@ -58,7 +59,7 @@ impl Doubt {
     pub fn topic(&self) -> Option<Topic> {
         match self {
             Self::Unmet(unmet) => unmet.topic(),
-            Self::Omitted(omission) => omission.topic(),
+            Self::Omitted(omission) => omission.topic,
             _ => None,
         }
     }
@@ -79,7 +80,7 @@ impl Doubt {
         let is_accepted = self.topic().is_some_and(|it| accepted.contains(&it));
         match self {
             Self::Omitted(Omission::Symptom(it)) => it.as_accepted(accepted).map(Caveat::Limit),
-            Self::Omitted(Omission::Limit(it)) if is_accepted || it.topic().is_none() => {
+            Self::Omitted(Omission::Limit(it)) if is_accepted || it.topic.is_none() => {
                 Some(Caveat::Limit(it.clone()))
             }
             Self::Unmet(it) if is_accepted || it.need < Need::Required => {
@@ -99,8 +100,8 @@ impl From<Limit> for Doubt {
 /// Something that was not tested, and that may stand beside a pass. It cannot be a symptom:
 ///
 /// ```compile_fail
-/// # use tribunal_engine::{conclude::Caveat, judge::obligation::Symptom};
-/// let excused = Caveat::Limit(Symptom::NoFreshCopy);
+/// # use tribunal_engine::{conclude::Caveat, judge::omission::kinds::no_fresh_copy};
+/// let excused = Caveat::Limit(no_fresh_copy());
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Caveat {
@@ -235,6 +236,9 @@ pub(super) fn decide(found: Answer, mut doubts: Vec<Doubt>, accepted: &[Topic]) 
         _ if doubts.iter().any(differs) => Status::Nondeterministic,
         _ => Status::Unknown,
     };
+
+    assert!(status.answer() >= found, "a doubt improved the verdict");
+    assert!(doubts.is_empty() || status.answer() != Answer::Valid);
     Decision {
         status,
         doubts,
@@ -244,16 +248,15 @@ pub(super) fn decide(found: Answer, mut doubts: Vec<Doubt>, accepted: &[Topic]) 
 
 /// Returns the doubt for an omission. No waiver excuses a final operation that fails only sometimes.
 pub(super) fn of_omission(omission: Omission, totals: &Totals) -> Doubt {
-    if let Omission::Symptom(Symptom::FinalOperationFailed {
-        function: Some(function),
-        ..
-    }) = &omission
+    // Its case is the function, if that failed at all nodes.
+    if omission.is(&FINAL_OPERATION_FAILED)
+        && !omission.case.is_empty()
         && totals
             .coverage
             .values()
-            .any(|it| it.ended(&[function]).ok > 0)
+            .any(|it| it.ended(&[&omission.case]).ok > 0)
     {
-        return Doubt::Incomplete(omission.sentence());
+        return Doubt::Incomplete(omission.text.clone());
     }
     Doubt::Omitted(omission)
 }
@@ -289,6 +292,7 @@ mod tests {
     use super::*;
     use crate::judge::evidence::{Evidence, Harmless};
     use crate::judge::obligation::Obligation;
+    use crate::judge::omission::kinds::{WORKER_IDLE, no_fresh_copy, outages_untested};
 
     #[test]
     fn only_omissions_that_defeat_a_request_prevent_a_pass() {
@@ -300,34 +304,25 @@ mod tests {
             );
             (decision.status.answer(), decision.caveats.len())
         };
+        let major = || outages_untested("no minority", true);
+        let minor = || major().minor();
         let (valid, unknown, invalid) = (Answer::Valid, Answer::Unknown, Answer::Invalid);
-        assert_eq!(decided(valid, Limit::WrittenBack, &[]), (valid, 1));
-        assert_eq!(
-            decided(valid, Limit::SharedMapping, &[Topic::Nodes]),
-            (unknown, 0)
-        );
-        assert_eq!(
-            decided(valid, Limit::SharedMapping, &[Topic::Faults]),
-            (valid, 1)
-        );
-        assert_eq!(
-            decided(unknown, Limit::SharedMapping, &Topic::ALL),
-            (unknown, 1)
-        );
-        assert_eq!(decided(invalid, Limit::SharedMapping, &[]), (invalid, 0));
+        assert_eq!(decided(valid, minor(), &[]), (valid, 1));
+        assert_eq!(decided(valid, major(), &[Topic::Nodes]), (unknown, 0));
+        assert_eq!(decided(valid, major(), &[Topic::Faults]), (valid, 1));
+        assert_eq!(decided(unknown, major(), &Topic::ALL), (unknown, 1));
+        assert_eq!(decided(invalid, major(), &[]), (invalid, 0));
     }
 
     #[test]
     fn a_symptom_passes_only_on_the_users_word() {
-        let failover = || Symptom::NoFailover {
-            absent: "n1".to_owned(),
-        };
+        let idle = || WORKER_IDLE.with("n1 finished no job");
         for (symptom, harmless, accepted, answer) in [
-            (failover(), &[][..], &Topic::ALL[..], Answer::Unknown),
-            (failover(), &[Harmless::NoFreshCopy], &[], Answer::Unknown),
-            (failover(), &[Harmless::NoFailover], &[], Answer::Valid),
-            (Symptom::NoFreshCopy, &[], &[Topic::Faults], Answer::Unknown),
-            (Symptom::NoFreshCopy, &[], &[Topic::Nodes], Answer::Valid),
+            (idle(), &[][..], &Topic::ALL[..], Answer::Unknown),
+            (idle(), &[Harmless::NoFreshCopy], &[], Answer::Unknown),
+            (idle(), &[Harmless::WorkerIdle], &[], Answer::Valid),
+            (no_fresh_copy(), &[], &[Topic::Faults], Answer::Unknown),
+            (no_fresh_copy(), &[], &[Topic::Nodes], Answer::Valid),
         ] {
             let mut evidence = Evidence::default();
             evidence.omit(symptom.clone());

@@ -1,11 +1,13 @@
 //! What a run shows apart from its verdict: what its faults did, and what was left out.
 //!
 //! For example, a server keeps its log in `/tmp`, and passes a run with five power failures. The run's evidence is
-//! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the limit `DataOutsideDisk`. A sweep adds up the evidence of its
+//! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the limit `data-outside-disk`. A sweep adds up the evidence of its
 //! runs, and [`decide`](crate::conclude::decide) turns this limit into an unknown verdict.
 
 mod error_lines;
 mod isolation;
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::EventCoverage;
@@ -14,7 +16,11 @@ use tribunal_histories::{SortedMap, SortedSet};
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::isolation::IsolationLevels;
 use crate::judge::obligation::{Counts, Scope};
-pub use crate::judge::obligation::{Harmless, Limit, Omission, SkippedCrash, Symptom};
+use crate::judge::omission::Kind;
+use crate::judge::omission::kinds::{
+    ERROR_NOT_LISTED, ERROR_TOOK_EFFECT, FINAL_OPERATION_FAILED, NOT_DEFINITE, SCHEDULE_INCOMPLETE,
+};
+pub use crate::judge::omission::{Harmless, Limit, Omission, Symptom};
 pub use crate::plan::nemesis::{Effect, Effects};
 use crate::run::assertions::Assertions;
 
@@ -24,6 +30,18 @@ pub struct RecoverySummary {
     pub text: String,
     pub has_failed_outage: bool,
 }
+
+/// A graceful stop that ended in a kill.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct StopTimeout {
+    /// The time of the kill, since the start of the run.
+    pub at: Duration,
+    pub node: String,
+    pub timeout: Duration,
+}
+
+/// The most [`StopTimeout`]s that a sum of runs keeps.
+const STOP_TIMEOUTS_MAX: usize = 64;
 
 /// The evidence of one run, or of several.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +56,11 @@ pub struct Evidence {
     pub missed: Counts,
     /// The limits of the test, and the symptoms of the system.
     pub omissions: SortedSet<Omission>,
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    pub stop_timeouts: SortedSet<StopTimeout>,
+    /// The kinds of operations that never succeeded in some run, not even before its faults.
+    #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
+    pub broken_operations: SortedSet<String>,
     /// The results of the assertions inside the system.
     pub assertions: Assertions,
     /// What protocol events have checked, if the nodes report any or were expected to.
@@ -98,6 +121,11 @@ impl Evidence {
         })
     }
 
+    /// Returns whether it has a limit or a symptom of this kind.
+    pub fn has<T>(&self, kind: &Kind<T>) -> bool {
+        self.omissions.iter().any(|it| it.is(kind))
+    }
+
     pub fn has_limit(&self, limit: &Limit) -> bool {
         self.limits().any(|it| it == limit)
     }
@@ -113,13 +141,8 @@ impl Evidence {
 
     /// Forgets what follows from the early end of a run: faults and final operations that it lacks.
     pub(crate) fn excuse_early_end(&mut self) {
-        self.omissions.retain(|it| {
-            !matches!(
-                it,
-                Omission::Limit(Limit::ScheduleIncomplete { .. })
-                    | Omission::Symptom(Symptom::FinalOperationFailed { .. })
-            )
-        });
+        self.omissions
+            .retain(|it| !it.is(&SCHEDULE_INCOMPLETE) && !it.is(&FINAL_OPERATION_FAILED));
     }
 
     /// Adds the evidence of the run with this seed.
@@ -149,6 +172,13 @@ impl Evidence {
         for (kind, count) in &run.client_errors {
             *self.client_errors.entry(kind.clone()).or_default() += count;
         }
+        self.broken_operations
+            .extend(run.broken_operations.iter().cloned());
+        if !run.stop_timeouts.is_empty() {
+            self.stop_timeouts.extend(run.stop_timeouts.iter().cloned());
+            let all = std::mem::take(&mut self.stop_timeouts).into_iter();
+            self.stop_timeouts = all.take(STOP_TIMEOUTS_MAX).collect();
+        }
         self.fresh_copies.extend(run.fresh_copies.iter().cloned());
         self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {
@@ -165,14 +195,12 @@ impl Evidence {
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.
         if !run.omissions.is_empty() {
             self.omissions.extend(run.omissions.iter().cloned());
-            let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
-            if examples
-                .iter()
-                .any(|it| matches!(it, Omission::Limit(Limit::ErrorTookEffect { .. })))
-            {
-                examples
-                    .retain(|it| !matches!(it, Omission::Limit(Limit::RefusalNotListed { .. })));
+            if self.has(&ERROR_TOOK_EFFECT) {
+                self.omissions
+                    .retain(|it| !(it.is(&ERROR_NOT_LISTED) && it.case == NOT_DEFINITE));
             }
+
+            let mut examples = Vec::from_iter(std::mem::take(&mut self.omissions));
             examples.dedup_by(|later, first| later.is_like(first));
             self.omissions = examples.into_iter().collect();
         }

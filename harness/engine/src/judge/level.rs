@@ -19,9 +19,10 @@ use tribunal_histories::{History, Kind, Operation, Outcome, Value};
 
 pub use self::objects::Objects;
 use super::anomaly::decisive;
-use super::evidence::{Evidence, Limit};
+use super::evidence::Evidence;
 use super::obligation::Obligation;
 use super::{history_of, holds};
+use crate::judge::omission::kinds::WEAK_WORKLOAD;
 use crate::plan::model::ModelTraits;
 
 /// The signatures of verdicts, which are also the symptoms in regression files.
@@ -165,7 +166,11 @@ pub fn add_evidence(history: &History, verdict: &Verdict, evidence: &mut Evidenc
 
     let mut notes = verdict.parts.iter().flat_map(|it| &it.parts);
     if notes.any(|it| it.checker == WITHOUT_DELETES) {
-        evidence.omit(Limit::DeletesNotOrdered);
+        evidence.omit(WEAK_WORKLOAD.case(
+            "deletes-not-ordered",
+            "in a run, the level was checked without deletes and the reads that may have seen them: the workload \
+             register has none",
+        ));
     }
 }
 

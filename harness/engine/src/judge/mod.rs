@@ -9,6 +9,7 @@ mod events;
 pub mod evidence;
 pub mod level;
 pub mod obligation;
+pub mod omission;
 pub mod outcomes;
 pub mod refusals;
 pub mod violated;

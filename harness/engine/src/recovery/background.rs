@@ -12,7 +12,7 @@ use super::probes::{self, client_nodes};
 use super::progress::{pursue, require};
 use super::system::{Hold, Pool, Recoverable};
 use super::work::{Blame, Lock, Part, Question, Topic, Work};
-use crate::judge::evidence::Symptom;
+use crate::judge::omission::kinds::{HOLDER_IDLE, WORKER_IDLE, lock_not_retaken};
 use crate::util::text::shown;
 
 /// Limit on the orders of one burst, for each worker.
@@ -159,9 +159,9 @@ fn await_workers(system: &mut dyn Recoverable, index: usize, count: usize, heale
         order_burst(system, &pool, &mut bursts);
 
         let work = |node| {
-            let gap = Blame::gap(Symptom::WorkerIdle {
-                node: format!("{node}"),
-            });
+            let gap = Blame::gap(WORKER_IDLE.with(format!(
+                "{node} finished no job at the end of a run, but other workers left none waiting: see its log"
+            )));
             let blame = if had_backlog {
                 Blame::certain_if(standbys == 0)
             } else {
@@ -281,7 +281,7 @@ fn abandoned_locks(holds: &[Hold]) -> Vec<Work> {
         Work::new(
             part_of(lock),
             NodeSet::EMPTY,
-            Blame::gap(Symptom::LockNotRetaken { property }),
+            Blame::gap(lock_not_retaken(&property)),
         )
     };
     locks.into_keys().map(work).collect()
@@ -307,7 +307,10 @@ fn idle_holders(system: &dyn Recoverable, holds: &[Hold], healed_us: u64) -> Vec
         Some(Work::new(
             part_of(&hold.lock),
             NodeSet::of(hold.node),
-            Blame::gap(Symptom::HolderIdle { node, property }),
+            Blame::gap(HOLDER_IDLE.with(format!(
+                "in a run, {node} stopped taking “{property}”, so it had fewer holders than without faults: see its \
+                 log"
+            ))),
         ))
     });
     idle.collect()

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::{Kind, NodeId, NodeSet};
+use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::baseline::Quota;
 use super::record::Record;
 use super::work::{Blame, Part, Work, text_of, with_rarest_error};
 use super::workload::{Ended, Reply};
 use crate::judge::evidence::Symptom;
+use crate::judge::omission::kinds::FINAL_OPERATION_FAILED;
 use crate::plan::declarations::defaults::{CRASH, usual_name};
 use crate::plan::declarations::{Declarations, Effect};
 use crate::plan::generator::Call;
@@ -163,12 +164,8 @@ impl Finals<'_> {
                 .map(|it| it.node),
         );
         if let Some((operation, last)) = self.unanswered().pop_first() {
-            let function = Some(last.call.function.to_owned());
-            return Some(Symptom::FinalOperationFailed {
-                operation,
-                function,
-                error: Some(text_of(&last.value)),
-            });
+            let text = unanswered(&operation, &last.value);
+            return Some(FINAL_OPERATION_FAILED.case(last.call.function, text));
         }
 
         let failed = self.all().find(|it| {
@@ -176,12 +173,15 @@ impl Finals<'_> {
                 && self.quota(&it.call, serving.len()).is_all
         })?;
         let operation = format!("{} at {}", self.name(&failed.call), label(failed.node));
-        Some(Symptom::FinalOperationFailed {
-            operation,
-            function: None,
-            error: Some(text_of(&failed.value)),
-        })
+        Some(FINAL_OPERATION_FAILED.with(unanswered(&operation, &failed.value)))
     }
+}
+
+fn unanswered(operation: &str, error: &Value) -> String {
+    format!(
+        "at the end of a run, no client got an answer to `{operation}` ({}): a final operation may fail only if it is declared `refusable` and another one succeeds",
+        text_of(error)
+    )
 }
 
 /// Lists the nodes whose `reads` lack what another has, or what one of the `updates` after the faults has added.

@@ -11,7 +11,8 @@ use super::shortfall::Shortfall;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
 use super::workload::Reply;
-use crate::judge::evidence::{Limit, Omission, Symptom};
+use crate::judge::evidence::Omission;
+use crate::judge::omission::kinds::{KEY_NOT_RETRIED, OPERATIONS_UNUSED};
 use crate::util::text::shown;
 
 /// Limit on the keys without an answer, for each kind, node and round. Each takes a timeout, and burdens the checker.
@@ -218,11 +219,17 @@ fn untried_kinds(record: &Record) -> Vec<Omission> {
     let has_other_update = record.last_update_us() > record.healed_us;
     untried
         .map(|(kind, _)| {
-            Limit::OperationNotRetried {
-                operation: shown(kind),
-                has_other_update,
-            }
-            .into()
+            OPERATIONS_UNUSED
+                .case(
+                    "operation-not-retried",
+                    format!(
+                        "no `{operation}` was left to try at the end of a run: if the workload is your own, list more \
+                         of them",
+                        operation = shown(kind)
+                    ),
+                )
+                .minor_unless(!has_other_update)
+                .into()
         })
         .collect()
 }
@@ -290,7 +297,10 @@ fn examine_keys(system: &mut dyn Recoverable) {
     });
     for work in work(record, &exhausted, nodes) {
         if let Part::Key(key) = &work.part {
-            let gap = Blame::gap(Symptom::KeyNotRetried { key: key.clone() });
+            let gap = Blame::gap(KEY_NOT_RETRIED.with(format!(
+                "an update of key {key} failed at the end of a run, and the workload had no other: if it is your own, \
+                 list more"
+            )));
             let blame = match work.blame {
                 Blame::UnlessWorn { question, .. } => gap.unless_worn(question),
                 _ => gap,

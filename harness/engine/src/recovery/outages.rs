@@ -13,7 +13,7 @@ use super::survival::{OutagePlan, Survival, neighbours};
 use super::system::Recoverable;
 use super::trial::{QUICK_US, Trial, await_rejoin, keep_up_load, rest, try_outage};
 use super::work::Blame;
-use crate::judge::evidence::{Limit, Symptom};
+use crate::judge::omission::kinds::{FRESH_COPY_FAILED, outages_untested};
 use crate::util::text::listed;
 
 /// The first try of an outage waits at least this many times the slowest failover of the fresh copy.
@@ -158,10 +158,13 @@ pub fn examine(system: &mut dyn Recoverable, plan: &OutagePlan, hints: Hints) {
 
     if let Some(absent) = demand.broken.filter(|_| plan.tolerates > 0) {
         system.record_mut().omissions.push(
-            Symptom::FreshCopyFailed {
-                absent: listed(absent.iter()),
-            }
-            .into(),
+            FRESH_COPY_FAILED
+                .with(format!(
+                    "a fresh copy completed no update without {absent}, in spite of `tolerates`, but a run did: run \
+                     more seeds, or raise faults.recovery_ms",
+                    absent = listed(absent.iter())
+                ))
+                .into(),
         );
     }
 }
@@ -175,10 +178,10 @@ fn note_undecided(system: &mut dyn Recoverable, demand: Demand) {
     };
     if system.can_probe() {
         system.record_mut().omissions.push(
-            Limit::OutagesUntested {
-                why: format!("the workload had no update left that must succeed; {remedy}"),
-                is_promised: is_own && !demand.is_promise_kept,
-            }
+            outages_untested(
+                &format!("the workload had no update left that must succeed; {remedy}"),
+                is_own && !demand.is_promise_kept,
+            )
             .into(),
         );
     }

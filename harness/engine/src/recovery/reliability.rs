@@ -15,7 +15,7 @@ use super::record::Service;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work, text_of};
 use super::workload::Reply;
-use crate::judge::evidence::Symptom;
+use crate::judge::omission::kinds::OPERATION_UNRELIABLE;
 use crate::util::text::shown;
 
 /// A node needs no sample if it begins with this many successes in a row, unless the exam is thorough.
@@ -134,13 +134,12 @@ fn examine_kind(system: &mut dyn Recoverable, service: &Service, required: u32) 
 
         Vec::from_iter(best.map(|(successes, attempts, node)| {
             let last = system.record().attempts(service, node);
-            let symptom = Symptom::OperationUnreliable {
-                operation: shown(&service.kind),
-                node: node.to_string(),
-                successes,
-                attempts,
-                error: last.map(|it| text_of(&it.error)).unwrap_or_default(),
-            };
+            let symptom = OPERATION_UNRELIABLE.with(format!(
+                "at the end of a run, only {successes} of {attempts} `{operation}` succeeded at {node} ({error}), \
+                 fewer than without faults",
+                operation = shown(&service.kind),
+                error = last.map(|it| text_of(&it.error)).unwrap_or_default()
+            ));
             Work::new(
                 Part::Operation(shown(&service.kind)),
                 NodeSet::EMPTY,

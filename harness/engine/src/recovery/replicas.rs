@@ -12,7 +12,7 @@ use super::probes;
 use super::progress::require;
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
-use crate::judge::evidence::Symptom;
+use crate::judge::omission::kinds::REPLICA_BEHIND;
 use crate::util::text::shown;
 
 /// The number of rounds in which a log must grow to show that its events are neither buffered nor batched.
@@ -154,9 +154,10 @@ impl Replicas {
                 is_growing && followers_report && !self.upgraded.contains(replica.node),
             )
         } else {
-            Blame::gap(Symptom::ReplicaBehind {
-                node: replica.node.to_string(),
-            })
+            Blame::gap(REPLICA_BEHIND.with(format!(
+                "{node} stayed a few entries behind in a group that got no new ones",
+                node = replica.node
+            )))
         };
 
         let name = |(epoch, counter): (u64, u64)| {

@@ -14,7 +14,7 @@ use super::work::{
     Acceptors, Blame, Part, Question, Work, error_pattern, text_of, with_rarest_error,
 };
 use super::workload::Reply;
-use crate::judge::evidence::Symptom;
+use crate::judge::omission::kinds::OPERATION_NOT_RECOVERED;
 use crate::plan::declarations::Effect;
 use crate::util::text::shown;
 
@@ -193,12 +193,18 @@ impl Shortfall<'_> {
 
     fn blame(&self, nodes: NodeSet, is_owed: bool, telling: &Attempts) -> Blame {
         let (workload, kind) = (&self.record.workload, &self.service.kind);
-        let gap = Blame::gap(Symptom::OperationNotRecovered {
-            operation: shown(kind),
-            node: None,
-            error: text_of(&telling.error),
-            has_never_worked: !self.has_worked(),
-        });
+        let (operation, error) = (shown(kind), text_of(&telling.error));
+        let text = if self.has_worked() {
+            format!(
+                "`{operation}` did not succeed at the end of the run ({error}): waive that if it is expected, or raise faults.recovery_ms"
+            )
+        } else {
+            format!(
+                "`{operation}` did not succeed once in a whole run ({error}): check the client, which must answer `fail` if the subject lacks this operation"
+            )
+        };
+
+        let gap = Blame::gap(OPERATION_NOT_RECOVERED.with(text));
         if !self.has_worked() {
             return gap;
         }

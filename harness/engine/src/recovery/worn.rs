@@ -17,7 +17,7 @@ use super::record::{Record, Service};
 use super::system::Recoverable;
 use super::work::{Acceptors, Blame, Part, Question, Stall, Topic, Work, error_pattern, stored};
 use super::workload::{Ended, Reply};
-use crate::judge::evidence::{Limit, Symptom};
+use crate::judge::omission::kinds::{OPERATION_REFUSED, OPERATION_USED_UP, lock_not_retaken};
 use crate::plan::generator::Call;
 use crate::plan::script::ScriptedOperation;
 use crate::util::text::shown;
@@ -269,9 +269,7 @@ pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: b
         };
 
         work.blame = match (answers.next().unwrap_or(default), question.topic) {
-            (Answer::StopsToo, Topic::Lock(lock)) => Blame::gap(Symptom::LockNotRetaken {
-                property: lock.property,
-            }),
+            (Answer::StopsToo, Topic::Lock(lock)) => Blame::gap(lock_not_retaken(&lock.property)),
             (answer @ (Answer::StopsToo | Answer::IsUsedUp), Topic::Calls { calls, .. }) => {
                 let (operation, error) = (
                     shown(&calls[0].function),
@@ -279,9 +277,15 @@ pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: b
                 );
                 // Only an operation that is declared `refusable` is not blamed otherwise.
                 if answer == Answer::IsUsedUp || matches!(*otherwise, Blame::Gap(_)) {
-                    Blame::gap(Limit::OperationUsedUp { operation, error })
+                    Blame::gap(OPERATION_USED_UP.with(format!(
+                        "at the end of a run, `{operation}` was only refused ({error}), which also happens without \
+                         faults: if it must always succeed, declare it with `refusable = false`"
+                    )))
                 } else {
-                    Blame::gap(Symptom::OperationRefused { operation, error })
+                    Blame::gap(OPERATION_REFUSED.with(format!(
+                        "at the end of a run, `{operation}` was only refused ({error}), as after a leak: if it may \
+                         run out, declare it with `refusable = true`"
+                    )))
                 }
             }
             (Answer::Undecided, _) if *otherwise == Blame::Certain => Blame::Possible,

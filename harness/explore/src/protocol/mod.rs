@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::conclude::Doubt;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::util::command::program;
 use tribunal_exploration::Goal;
 use tribunal_protocols::any::Implementation;
@@ -25,6 +24,7 @@ use tribunal_simulator::explore::deep::DeepSearch;
 use tribunal_simulator::explore::plan::{Plan, Results, wider};
 use tribunal_simulator::explore::{Conclusion, InProcess, properties_of};
 use tribunal_simulator::names::{protocol_named, shown_name};
+use tribunal_simulator::omissions::BOUNDS_TOO_SMALL;
 use tribunal_simulator::runner::runner;
 
 pub use self::serve::Listen;
@@ -341,7 +341,12 @@ impl Options {
         let all = properties_for(protocol_named(&self.protocol).ok()?.name)?;
         let missing = all.iter().filter(is_missing);
         let properties = Vec::from_iter(missing.map(|info| labelled(info.name, info.id)));
-        (!properties.is_empty())
-            .then_some(Doubt::from(Limit::PropertiesNotExercised { properties }))
+        (!properties.is_empty()).then_some(Doubt::from(BOUNDS_TOO_SMALL.case(
+            "properties-not-exercised",
+            format!(
+                "no state exercised {}: widen the bounds",
+                properties.join(", ")
+            ),
+        )))
     }
 }

@@ -32,7 +32,7 @@ pub fn reason(doubt: &Doubt) -> String {
         Doubt::Panicked { message, runs } => with_runs(&format!("panicked: {message}"), runs),
         Doubt::Nondeterministic(runs) => with_runs("two runs of the same seed differ", runs),
         Doubt::Unmet(unmet) => unmet::sentence(unmet),
-        Doubt::Omitted(omission) => omission.sentence(),
+        Doubt::Omitted(omission) => omission.text.clone(),
         Doubt::Incomplete(why) => why.clone(),
     }
 }
@@ -63,6 +63,7 @@ fn with_runs(text: &str, runs: &SortedSet<Run>) -> String {
 mod tests {
     use tribunal_engine::conclude::Findings;
     use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
+    use tribunal_engine::judge::omission::kinds::{RDRAND_VISIBLE, outages_untested};
 
     use crate::Report;
 
@@ -77,9 +78,8 @@ mod tests {
             Vec::from_iter(report.facts.iter().map(|it| it.label))
         };
 
-        let program = "node".to_owned();
-        assert!(labels(Limit::RdrandVisible { program }).is_empty());
-        assert_eq!(labels(Limit::WrittenBack), ["untested"]);
-        assert_eq!(labels(Limit::SharedMapping), ["effects"]);
+        assert!(labels(RDRAND_VISIBLE.with("etcd can use it")).is_empty());
+        assert_eq!(labels(outages_untested("no minority", false)), ["untested"]);
+        assert_eq!(labels(outages_untested("no minority", true)), ["effects"]);
     }
 }

@@ -9,7 +9,8 @@
 use std::cmp::Reverse;
 
 use tribunal_engine::conclude::Conclusion;
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
+use tribunal_engine::judge::omission::kinds::known_failure_ended_run;
 use tribunal_engine::plan::nemesis::ServerFaults;
 use tribunal_engine::search::totals::Totals;
 use tribunal_engine::subject::DisabledFaults;
@@ -58,7 +59,7 @@ pub(super) fn injected(totals: &Totals, of_servers: ServerFaults) -> Option<Fact
     faults.sort_by_key(|(_, count)| Reverse(*count));
     if faults.is_empty() {
         // The faults of a run that ended early are not counted.
-        let has_early_end = totals.evidence.has_limit(&Limit::KnownFailureEndedRun);
+        let has_early_end = totals.evidence.has_limit(&known_failure_ended_run());
         return (!has_early_end).then(|| Fact::new("faults", "none"));
     }
 

@@ -5,7 +5,7 @@
 //! as a node of a program that never answers.
 
 use tribunal_engine::conclude::{Decision, Doubt, Findings, ledger};
-use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_exploration::Cut;
 use tribunal_report::exit::interrupted;
@@ -14,6 +14,7 @@ use super::plan::{Attempt, Plan, Results};
 use super::{doubt_of, why_cut};
 use crate::claim::Subject;
 use crate::claim::reached::unread_write;
+use crate::omissions::BOUNDS_TOO_SMALL;
 
 /// The results of a plan, and the verdict on them.
 pub struct Conclusion<'a> {
@@ -120,12 +121,29 @@ fn doubts_of(attempt: &Attempt, results: &Results) -> Vec<Doubt> {
     }
 
     let reordered = explored.reordered_writes;
-    doubts.extend(reordered.map(|reordered| Limit::WritesNotReordered { reordered }.into()));
+    doubts.extend(reordered.map(|reordered| {
+        BOUNDS_TOO_SMALL
+            .case(
+                "writes-not-reordered",
+                format!("a node had more than {reordered} unsynced writes, and only the oldest {reordered} were \
+                    reordered"),
+            )
+            .minor()
+            .into()
+    }));
     if explored.are_histories_undecided
         && attempt.unanswered().is_empty()
         && results.all().all(|it| it.explored.history_model.is_none())
     {
-        doubts.push(Limit::HistoriesUndecided.into());
+        doubts.push(
+            WEAK_WORKLOAD
+                .case(
+                    "histories-undecided",
+                    "the clients' history was not checked, because no result could contradict an update: read a key \
+                     that a client writes",
+                )
+                .into(),
+        );
     }
 
     let events = ledger::events::rows(explored.events.as_ref(), [], &Default::default());

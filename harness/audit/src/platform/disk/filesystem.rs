@@ -15,11 +15,11 @@ use fuser::{
 };
 use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
-use tribunal_engine::judge::evidence::Limit;
 
 use tribunal_virtual_time::nodes::{Disk, DiskCall, SyncScope};
 
 use super::volume::{Volume, path_of, set_mode};
+use crate::omissions::coarse_syncs;
 use crate::platform::folder::read;
 
 /// The kernel must ask again each time, because a power failure changes files without its knowledge.
@@ -350,7 +350,7 @@ impl Filesystem for Volume {
         });
 
         if origin.contains(WriteFlags::FUSE_WRITE_CACHE) {
-            self.state().folder.omit(Limit::CoarseSyncs);
+            self.state().folder.omit(coarse_syncs());
         } else if flags.0 & libc::O_DSYNC != 0 && written.is_ok() {
             // A large write arrives in pieces.
             let (mut state, end) = (self.state(), offset + data.len() as u64);

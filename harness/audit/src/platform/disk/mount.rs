@@ -6,11 +6,11 @@ use std::path::Path;
 use std::sync::Once;
 
 use fuser::{Config, MountOption, Session, SessionACL};
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_report::progress::note;
 
 use super::volume::Volume;
 use super::{Backend, NodeDisk, syncs};
+use crate::omissions::TREATED_AS_SYNCED;
 use crate::platform::folder::trash_of;
 
 impl NodeDisk {
@@ -25,7 +25,10 @@ impl NodeDisk {
             WARNING.call_once(|| {
                 note(&format!("warning: disks cannot see calls of sync and syncfs ({why}); a server that relies on them will lose data"));
             });
-            omission = Some(Limit::SyncsNotSeen { why });
+            omission = Some(TREATED_AS_SYNCED.case(
+                "syncs-not-seen",
+                format!("the disks could not see `sync` and `syncfs`: {why}"),
+            ));
         }
 
         let mut config = Config::default();

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError, Weak};
 use std::{fs, io};
 
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_virtual_time::nodes::{Disk, SyncScope};
 
 use super::state::DiskState;
+use crate::omissions::coarse_syncs;
 
 /// Disks, each with the path at which it is mounted.
 type Disks = Vec<(PathBuf, Weak<Mutex<DiskState>>)>;
@@ -120,7 +120,7 @@ fn answer(listener: &OwnedFd) -> io::Result<()> {
         for disk in disks.iter().filter_map(|(_, disk)| disk.upgrade()) {
             let folder = &mut disk.lock().unwrap_or_else(PoisonError::into_inner).folder;
             if disks.len() > 1 {
-                folder.omit(Limit::CoarseSyncs);
+                folder.omit(coarse_syncs());
             }
             let last = folder.begin_sync(SyncScope::All);
             // Only the sync of a single file can fail.

@@ -35,6 +35,9 @@ use self::mapped::{MappedFile, WHOLE};
 pub(crate) use self::orders::{DiskOrder, DiskReport};
 pub(crate) use self::tree::read;
 use self::tree::{Ids, Tree, attribute, data_from};
+use crate::omissions::{
+    SHARED_MAPPING, SHARED_VOLUME_SPARED, TREATED_AS_SYNCED, change_not_tracked,
+};
 
 /// The folder of a node, and its changes that were not synced.
 #[derive(Debug, Default)]
@@ -100,9 +103,7 @@ impl Folder {
     fn give_up(&mut self, why: impl ToString) {
         self.changing.clear();
         self.unsynced.sync_all(self.unsynced.sequence());
-        self.omit(Limit::ChangeNotTracked {
-            why: why.to_string(),
-        });
+        self.omit(change_not_tracked(&why.to_string()));
     }
 
     fn id_of(&self, path: &Path) -> Option<FileId> {
@@ -227,7 +228,10 @@ impl Folder {
         if was_mapped && is_running {
             self.exempt.push(file);
         } else if was_mapped || self.unsynced.is_dirty(file) {
-            self.omit(Limit::SharedFileSynced);
+            self.omit(TREATED_AS_SYNCED.case(
+                "shared-file-synced",
+                "writes to a shared file were treated as synced once another node changed it",
+            ));
         }
 
         self.unsynced.sync(file, self.unsynced.sequence());
@@ -288,13 +292,19 @@ impl Folder {
         self.report.evidence.count(Effect::ChangesSeen, seen);
 
         if std::mem::take(&mut self.unsynced.has_written_back) {
-            self.omit(Limit::WrittenBack);
+            self.omit(TREATED_AS_SYNCED.case(
+                "written-back",
+                "a node had thousands of unsynced writes, and the oldest were treated as synced",
+            ));
         }
         if let Some(why) = self.misses_changes.clone() {
-            self.omit(Limit::ChangeNotTracked { why });
+            self.omit(change_not_tracked(&why));
         }
         if !self.exempt.is_empty() {
-            self.omit(Limit::SharedMapping);
+            self.omit(SHARED_VOLUME_SPARED.case(
+                SHARED_MAPPING,
+                "power failures do not reach a shared file that one node maps and another writes",
+            ));
         }
     }
 }

@@ -5,6 +5,7 @@ use std::os::unix::fs::FileExt;
 use tribunal_engine::run::disk::BLOCK;
 
 use super::*;
+use crate::omissions::change_not_tracked;
 
 /// Returns a disk on the empty folder `root` in a place.
 fn disk_in(place: &Path) -> Folder {
@@ -183,7 +184,7 @@ fn a_disk_that_has_missed_changes_says_so_after_the_test_begins() {
 
     let why = "refused".to_owned();
     let omissions = Vec::from_iter(disk.report.evidence.omissions);
-    assert_eq!(omissions, [Limit::ChangeNotTracked { why }.into()]);
+    assert_eq!(omissions, [change_not_tracked(&why).into()]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::path::Path;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
+use tribunal_engine::judge::omission::kinds::RUNNING_DATABASE;
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::plan::nemesis::{Capability, Selection};
 use tribunal_engine::plan::workload;
@@ -16,6 +17,7 @@ use super::{Audit, Machine, database};
 use crate::clock::Clock;
 use crate::config::claims::claimed;
 use crate::load::checked_level;
+use crate::omissions::{FAULTS_UNAVAILABLE, MACHINE_LIMITED, WORKLOADS_NOT_RUN, option_unused};
 use crate::server::NetworkKind;
 use crate::server::plan::{Plan, SearchOptions};
 
@@ -23,10 +25,7 @@ use crate::server::plan::{Plan, SearchOptions};
 const CLIENTS_MIN: usize = 6;
 
 fn unused(option: &str, why: &str) -> Limit {
-    Limit::OptionUnused {
-        option: option.to_owned(),
-        why: why.to_owned(),
-    }
+    option_unused(option, why)
 }
 
 impl Audit {
@@ -44,9 +43,10 @@ impl Audit {
         let names = self.options.workload_names(settings);
         let others = settings.database_workloads_besides(&names);
         if self.options.workload.is_empty() && !others.is_empty() {
-            omissions.push(Limit::WorkloadsNotRun {
-                names: others.join(","),
-            });
+            omissions.push(WORKLOADS_NOT_RUN.with(format!(
+                "further workloads: add -w {names}",
+                names = others.join(",")
+            )));
         }
 
         let all = Vec::from_iter(names.iter().filter_map(|name| settings.workload(name).ok()));
@@ -130,11 +130,13 @@ impl Audit {
         let Faults { nemesis, added, .. } = &self.faults;
         let mut claimed = self.claimed();
         let mut skip = |why: String, faults: &str| {
-            omissions.push(Limit::FaultsUnavailable {
-                faults: faults.to_owned(),
-                why,
-                is_requested: self.options.sources.has(&self.options.file) || !added.is_empty(),
-            });
+            omissions.push(
+                FAULTS_UNAVAILABLE
+                    .with(format!("{faults} were skipped: {why}"))
+                    .minor_unless(
+                        self.options.sources.has(&self.options.file) || !added.is_empty(),
+                    ),
+            );
         };
         if self.settings.other_machines().is_some() {
             if !claimed.is_empty() {
@@ -248,10 +250,16 @@ impl Audit {
         let settings = &self.settings;
         let mut omissions = Vec::new();
         if network != self.wanted_network() {
-            omissions.push(Limit::Loopback);
+            omissions.push(MACHINE_LIMITED.case(
+                "loopback",
+                "without network namespaces, faults affect only TCP: see `tribunal doctor`",
+            ));
         }
         if settings.running_database().is_some() {
-            omissions.push(Limit::RunningDatabase);
+            omissions.push(RUNNING_DATABASE.with(
+                "crashes, partitions and power failures: they need a subject file that starts \
+                    the database",
+            ));
         } else if !self.options.pcap && settings.other_machines().is_none() {
             omissions.extend(clock.fallback());
         }

@@ -15,6 +15,7 @@ use tribunal_histories::Process;
 use tribunal_histories::{EventRecord, Kind};
 
 use super::Cluster;
+use super::nodes::stops::record_stop_timeout;
 use crate::Time;
 use crate::config::tables::CheckerTable;
 use crate::ending::ending;
@@ -103,7 +104,9 @@ impl Cluster {
 
         // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
         let mut evidence = run.evidence;
-        evidence.omit_all(nodes.stop_timeouts);
+        for (timeout, is_disturbed) in nodes.stop_timeouts {
+            record_stop_timeout(&mut evidence, timeout, is_disturbed);
+        }
 
         let mut feedback = self.steering.feedback;
         if !run.plan.search.uses(Technique::Feedback) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Symptom;
+use tribunal_engine::judge::omission::kinds::no_fresh_copy;
 use tribunal_engine::plan::generator::{Call, seq};
 use tribunal_engine::plan::nemesis::Nemesis;
 use tribunal_engine::plan::workload::witnesses::{spare_key, with_witnesses};
@@ -200,7 +200,7 @@ impl Cluster {
                 run.evidence.fresh_copies.extend(baseline.summary());
                 run.recovery.baseline = baseline;
             }
-            Some(None) => run.evidence.omit(Symptom::NoFreshCopy),
+            Some(None) => run.evidence.omit(no_fresh_copy()),
             None => {}
         }
         self.clients.asks_all_nodes = run.is_copy() || run.recovery.baseline.do_all_answer();

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::generator::{Generator, Invocation};
 use tribunal_engine::plan::nemesis::{Nemesis, NemesisContext};
 use tribunal_engine::run::system::Completion;
@@ -16,6 +15,7 @@ use tribunal_virtual_time::nodes::{self, DiskKind, Followed, Hit, Holding, Rule,
 
 use super::Cluster;
 use super::context::RunContext;
+use crate::omissions::TARGETS_NOT_FOUND;
 use crate::platform::disk::{DiskOrder, DiskReport};
 use crate::platform::hosts::{host_of_node, node_on};
 
@@ -189,7 +189,11 @@ impl Values {
         if (self.acknowledged_count > 0 || self.ending.is_some()) && self.storing.is_empty() {
             let holdings = run.supervisor_result(nodes::holdings(Vec::new()));
             if holdings.iter().flatten().all(|it| it.1 == Holding::Never) {
-                run.evidence.omit(Limit::ValuesNotFound);
+                run.evidence.omit(TARGETS_NOT_FOUND.case(
+                    "values-not-found",
+                    "crashes at the moment when an acknowledged value is unsafe: the nodes' files do not have the \
+                     values as plain numbers",
+                ));
             }
         }
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::Judged;
-use tribunal_engine::judge::evidence::{Effect, Evidence, Limit, SkippedCrash};
+use tribunal_engine::judge::evidence::{Effect, Evidence};
 use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::Protocol;
 
@@ -14,8 +14,10 @@ use super::programs::Programs;
 use crate::config::tables::LogFormat;
 use crate::config::topology::ProcessOwner;
 use crate::events::committed::{Committed, conflict};
+use crate::omissions::CRASH_NOT_DUMPED;
 use crate::output::shown;
 use crate::server::crash_copies::CrashCopy;
+use crate::server::crash_copies::SkippedCrash;
 use crate::server::logs::{etcd, zookeeper};
 use crate::server::plugins::checker::ask;
 
@@ -95,7 +97,12 @@ impl Judge<'_> {
                 skipped.insert(SkippedCrash::Unreadable);
             }
         }
-        evidence.omit_all(skipped.into_iter().map(|why| Limit::CrashNotDumped { why }));
+        evidence.omit_all(skipped.into_iter().map(|why| {
+            CRASH_NOT_DUMPED.case(
+                why.to_string(),
+                format!("a dump after a crash was skipped: {why}"),
+            )
+        }));
         self.compare(protocol, &dumps)
     }
 

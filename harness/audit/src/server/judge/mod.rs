@@ -24,8 +24,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
-use tribunal_engine::judge::evidence::{Effect, Evidence, Limit};
+use tribunal_engine::judge::evidence::{Effect, Evidence};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
+use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
 use tribunal_engine::judge::{Judged, RunResult, history_of, holds, level, refusals, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
@@ -55,6 +56,7 @@ use super::retries;
 use super::violations::{Phase, Violation, Violations, split_invalid};
 use crate::config::tables::test_template::NO_CLIENTS;
 use crate::ending::judge_availability;
+use crate::omissions::{ERROR_EXCUSED, OUTPUT_INCONCLUSIVE, OUTPUT_OVERWRITTEN, option_unused};
 use crate::world::copies;
 use crate::{Time, events, timeline};
 
@@ -106,7 +108,7 @@ pub(super) fn judge(
         judge.verdict(&history, &files, output.doubts, &mut violations, stop);
     let mut evidence = judge.evidence(&files, output.excused);
     evidence.omit_all(output.omissions);
-    evidence.omit_all(Failures::of(plan, &run, &history).omissions(stop));
+    Failures::of(plan, &run, &history).add_omissions(&mut evidence, stop);
     judge.add_counts(&history, &verdict, &mut evidence);
     judge.count_jobs(&lines, &mut evidence);
     database::add_evidence(&judge.programs(), &run, &history, &mut evidence, stop);
@@ -178,7 +180,10 @@ fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path, stop: &dyn Fn() -> bo
         let answered = run.retries.iter().filter(|it| it.is_answered()).count();
         run.evidence.counts.add(Obligation::Retry, answered as u64);
         for operation in retries::not_retried(plan.declarations(), &run.events) {
-            run.evidence.omit(Limit::NotRetried { operation });
+            run.evidence.omit(WEAK_WORKLOAD.case(
+                "not-retried",
+                format!("retries of `{operation}`: only an update with a new value in each call is retried"),
+            ));
         }
     }
 
@@ -369,7 +374,12 @@ impl Judge<'_> {
             assertions: run.received.assertions.clone(),
             ..run.evidence.clone()
         };
-        evidence.omit_all(excused.map(|line| Limit::DefectExcused { line }));
+        evidence.omit_all(excused.map(|line| {
+            ERROR_EXCUSED.case(
+                "defect-excused",
+                format!("a run had disk errors, so this report was ignored: {line}"),
+            )
+        }));
 
         let replica_sets = self.plan.replica_sets(run.unused);
         run.printed
@@ -388,17 +398,27 @@ impl Judge<'_> {
         evidence.effects.extend(files.crashes.effects.clone());
         evidence.omit_all(files.crashes.omissions.clone());
         if !output.exclusive.is_empty() && self.plan.time != Time::Virtual {
-            evidence.omit(Limit::LinesRoughlyOrdered);
+            evidence.omit(OUTPUT_INCONCLUSIVE.case(
+                "lines-roughly-ordered",
+                "in real time, `exclusive` may miss overlaps of less than 0.1 s between nodes: use virtual time",
+            ));
         }
         if self.plan.settings.tables.faults.drift.is_some() && self.plan.time != Time::Virtual {
-            evidence.omit(Limit::OptionUnused {
-                option: "drift_percent".to_owned(),
-                why: "clocks drift only in virtual time".to_owned(),
-            });
+            evidence.omit(option_unused(
+                "drift_percent",
+                "clocks drift only in virtual time",
+            ));
         }
         if run.log_lengths.has_shrunk() {
             let has_properties = self.plan.settings.tables.output.has_properties();
-            evidence.omit(Limit::LogTruncated { has_properties });
+            evidence.omit(
+                OUTPUT_OVERWRITTEN
+                    .case(
+                        "log-truncated",
+                        "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`",
+                    )
+                    .minor_unless(has_properties),
+            );
         }
         evidence
     }

@@ -1,7 +1,7 @@
 //! Judges whether the system works again after the faults.
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::judge::omission::kinds::OPERATOR_NEEDED;
 use tribunal_engine::judge::{LIVENESS, holds};
 use tribunal_histories::History;
 
@@ -10,8 +10,7 @@ use super::Judge;
 impl Judge<'_> {
     /// Returns whether the run lacks its final reads because of a fault that needs an operator.
     pub(super) fn needs_operator(&self) -> bool {
-        let mut limits = self.run.evidence.limits();
-        limits.any(|it| matches!(it, Limit::OperatorNeeded { .. }))
+        self.run.evidence.has(&OPERATOR_NEEDED)
     }
 
     /// Judges whether any operation completed after everything was healed. In real time, a failure proves nothing.

@@ -11,6 +11,7 @@ use tribunal_histories::{EventRecord, History, Kind, Process};
 use super::Judge;
 use super::programs::request;
 use crate::config::tables::client::lists;
+use crate::omissions::{NO_FAILOVER, VALUE_MISSING, mismatch_unexplained};
 
 /// The events that only nodes with elections report.
 const ELECTION_EVENTS: [&str; 3] = ["vote", "promise", "epoch"];
@@ -43,7 +44,10 @@ impl Judge<'_> {
         let has_elections = ELECTION_EVENTS.iter().any(|it| events.contains_key(*it));
         let node = self.run.needed.iter().next().filter(|_| has_elections)?;
         let absent = self.plan.settings.label(node);
-        Some(Symptom::NoFailover { absent })
+        Some(NO_FAILOVER.with(format!(
+            "the nodes hold elections, but a fresh copy completed no update without {absent}: if failover is only \
+             slow, set `tolerates` in [faults]"
+        )))
     }
 
     /// Returns what errors have in common if only their numbers differ.
@@ -104,12 +108,8 @@ impl Judge<'_> {
             self.kind_of_error(end) == kind && (!end.error.is_nil() || is_calm(end))
         };
 
-        refusals::has_false_mismatch(history, &request(self.plan), is_mismatch, stop).then(|| {
-            Symptom::MismatchUnexplained {
-                operation: usual.function.to_string(),
-                error: text_of(&usual.error),
-            }
-        })
+        refusals::has_false_mismatch(history, &request(self.plan), is_mismatch, stop)
+            .then(|| mismatch_unexplained(&usual.function, &text_of(&usual.error)))
     }
 
     /// Finds a read that seems to have found no value although there was one, if `absent` does not list its reply.
@@ -125,10 +125,13 @@ impl Judge<'_> {
 
         let mut reads = history.records().filter(|it| &*it.function == "read");
         let (entry, read) = reads.find_map(|it| Some((entry(&it)?, it)))?;
-        (verdict.answer() == Answer::Invalid).then(|| Symptom::ValueMissing {
-            operation: read.function.to_string(),
-            error: text_of(&read.error),
-            entry,
+        (verdict.answer() == Answer::Invalid).then(|| {
+            VALUE_MISSING.with(format!(
+                "a read got '{error}' for a key that must have had a value, so a write may be lost: if that reply \
+                 means no value, add `absent = [{entry}]` to [operation.{operation}]",
+                operation = read.function,
+                error = text_of(&read.error)
+            ))
         })
     }
 }

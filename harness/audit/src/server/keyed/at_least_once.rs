@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::Incident;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_histories::{History, NodeId, Operation, Outcome, Value};
 use tribunal_report::explain::{asked, whole};
 
 use super::{Checked, Output, further_keys};
 use crate::config::tables::output::{AtLeastOnce, OperationPart};
 use crate::ending::invalid;
+use crate::omissions::OUTPUT_INCONCLUSIVE;
 use crate::output::shown;
 
 const ADVICE: &str = "If a job or its retry takes longer, raise `eventually_ms`. A worker must flush its line before it acknowledges a job.";
@@ -189,8 +189,15 @@ pub(crate) fn check(
         return Checked {
             count,
             objection: None,
-            omission: (expected.len() < done.len()).then(|| Limit::KeyShared {
-                property: (*name).to_owned(),
+            omission: (expected.len() < done.len()).then(|| {
+                OUTPUT_INCONCLUSIVE.case(
+                    "key-shared",
+                    format!(
+                        "some operations share a key of “{property}”, so one line counted for all of them: give each \
+                         its own",
+                        property = (*name)
+                    ),
+                )
             }),
         };
     }

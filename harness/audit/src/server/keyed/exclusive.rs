@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::recovery::{self, Lock};
 
 use super::{Checked, Output, undecided};
 use crate::config::tables::output::Exclusive;
+use crate::omissions::OUTPUT_INCONCLUSIVE;
 use crate::output::shown;
 use crate::server::logs::lines::Line;
 
@@ -167,8 +167,15 @@ pub(crate) fn check(property: &Exclusive, output: &Output<'_>) -> Checked {
     });
     let count = holds.iter().filter(|it| it.is_observable(lines)).count() as u64;
     let is_uncontested = count > 0 && latest.values().all(|by_node| by_node.len() == 1);
-    let omission = is_uncontested.then(|| Limit::SingleHolder {
-        property: property.name.to_owned(),
+    let omission = is_uncontested.then(|| {
+        OUTPUT_INCONCLUSIVE.case(
+            "single-holder",
+            format!(
+                "in a run, no two nodes ever held the same key of “{property}”: check that all holders print and \
+                 flush their lines",
+                property = property.name
+            ),
+        )
     });
     Checked {
         count,

@@ -3,11 +3,13 @@
 use tribunal_checkers::CheckerEntry;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Objects, Promise};
+use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
 use tribunal_histories::NodeSet;
 
 use super::Plan;
 use crate::config::error::wrong;
 use crate::config::settings::Settings;
+use crate::omissions::replicas_without_clients;
 
 /// The smallest cluster in which a majority survives a failure.
 const REPLICAS_MIN: usize = 3;
@@ -54,10 +56,14 @@ impl Plan {
         }
 
         if !self.has_witnesses() && self.workload.model != "list-append" {
-            omissions.push(Limit::OverwrittenLosses);
+            omissions.push(WEAK_WORKLOAD.case(
+                "overwritten-losses",
+                "a lost write that is overwritten later looks like a stale read: the workloads kv and append tell \
+                 them apart",
+            ));
         }
         if self.clients() < self.settings.served_nodes() {
-            omissions.push(Limit::ReplicasWithoutClients);
+            omissions.push(replicas_without_clients());
         }
         omissions
     }

@@ -4,6 +4,7 @@
 //! and then each largest minority, of the nodes that run the same program. Of more than seven, only neighbours go together.
 
 use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::judge::omission::kinds::outages_untested;
 use tribunal_engine::plan::nemesis::Targets;
 use tribunal_engine::plan::nemesis::{Capability, Family};
 use tribunal_engine::recovery::{Method, OutagePlan};
@@ -185,6 +186,6 @@ impl Plan {
         } else {
             return None;
         };
-        Some(Limit::OutagesUntested { why, is_promised })
+        Some(outages_untested(&why, is_promised))
     }
 }

@@ -23,9 +23,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tribunal_engine::judge::evidence::Limit;
+use tribunal_engine::judge::omission::kinds::OPERATIONS_UNUSED;
 use tribunal_engine::plan::declarations::Declarations;
 use tribunal_engine::plan::generator::{Call, Generator, calls, once, seq};
 use tribunal_engine::plan::workload::{Options, Workload, retried};
+use tribunal_engine::util::quantity::{counted, grouped};
 
 use crate::config::error::CommandLine;
 use crate::config::tables::workload::{OperationLine, WorkloadTable};
@@ -96,10 +98,29 @@ impl Listing {
     pub(crate) fn omission(&self, begun: usize) -> Option<Limit> {
         let listed = self.count;
         if self.is_cut {
-            let omission = Limit::OperationsUnread { read: listed };
+            let omission = OPERATIONS_UNUSED
+                .case(
+                    "operations-unread",
+                    format!(
+                        "the workload's program was stopped after {}: any final operations must come before that",
+                        counted(listed as u64, "line")
+                    ),
+                )
+                .minor();
             return self.finals.is_empty().then_some(omission);
         }
-        (begun + self.reserved(begun) < listed).then_some(Limit::OperationsLeft { begun, listed })
+        (begun + self.reserved(begun) < listed).then_some(
+            OPERATIONS_UNUSED
+                .case(
+                    "operations-left",
+                    format!(
+                        "a run ended after {} of {}: raise --time-limit, --rate or --ops",
+                        grouped(begun as u64),
+                        counted(listed as u64, "listed operation")
+                    ),
+                )
+                .minor(),
+        )
     }
 }
 

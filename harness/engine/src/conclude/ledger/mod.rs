@@ -12,8 +12,9 @@ pub mod replicas;
 use tribunal_checkers::Answer;
 
 use crate::investigate::regression::{Standing, State};
-use crate::judge::evidence::{Effect, Evidence, Harmless, Limit, Omission, Symptom};
+use crate::judge::evidence::{Effect, Evidence};
 use crate::judge::obligation::{Cause, Need, Obligation, Row};
+use crate::judge::omission::kinds::{NO_FRESH_COPY, OPERATOR_NEEDED, known_failure_ended_run};
 use crate::plan::nemesis::{Capability, STOP};
 use crate::run::coverage::Coverage;
 use crate::search::sweep::Finish;
@@ -49,18 +50,29 @@ pub(crate) fn is_hopeless(subjects: &[&dyn Subject], totals: &Totals) -> bool {
         return false;
     }
 
-    totals.evidence.symptoms().any(|symptom| match symptom {
-        Symptom::NoFreshCopy => totals.operations.ok == 0 && totals.operations.total() > 0,
-        Symptom::OperationBroken { operation, needs_no_fault: true, .. } => {
-            let described = Vec::from_iter(subjects.iter().map(|it| it.describe()));
-            let rows = of_sweep(subjects, &described, totals);
-            rows.iter().any(|row| {
-                let is_about_it = matches!(&row.obligation, Obligation::Operation { any_of, .. } if any_of.contains(operation));
-                is_about_it && row.need == Need::Required && !row.is_met()
-            })
+    let Evidence {
+        broken_operations, ..
+    } = &totals.evidence;
+    if totals.evidence.has(&NO_FRESH_COPY)
+        && totals.operations.ok == 0
+        && totals.operations.total() > 0
+    {
+        return true;
+    }
+    if broken_operations.is_empty() {
+        return false;
+    }
+
+    let is_broken = |row: &Row| match &row.obligation {
+        Obligation::Operation { any_of, .. } => {
+            any_of.iter().any(|it| broken_operations.contains(it))
         }
         _ => false,
-    })
+    };
+    let described = Vec::from_iter(subjects.iter().map(|it| it.describe()));
+    let rows = of_sweep(subjects, &described, totals);
+    rows.iter()
+        .any(|row| is_broken(row) && row.need == Need::Required && !row.is_met())
 }
 
 /// Returns the rows of a sweep over these subjects, most important first.
@@ -89,7 +101,7 @@ pub(super) fn of_sweep(
         .coverage
         .values()
         .any(|it| *it != Coverage::default());
-    if !has_complete_run && totals.evidence.has_limit(&Limit::KnownFailureEndedRun) {
+    if !has_complete_run && totals.evidence.has_limit(&known_failure_ended_run()) {
         rows.push(Row::new(Obligation::CompleteRun, Need::Required, 0));
         return rows;
     }
@@ -191,19 +203,7 @@ fn explain_idle_faults(rows: &mut [Row], subjects: &[Description], evidence: &Ev
 
 /// Gives the rows that lack graceful stops their cause, if stops were injected but timed out. More seeds would not help.
 fn explain_stops(rows: &mut [Row], evidence: &Evidence) {
-    if !evidence.omissions.iter().any(|it| {
-        matches!(
-            it,
-            Omission::Symptom(Symptom::StopTimedOut { .. })
-                | Omission::Limit(
-                    Limit::StopDisturbed { .. }
-                        | Limit::Harmless {
-                            symptom: Harmless::StopTimedOut,
-                            ..
-                        }
-                )
-        )
-    }) {
+    if evidence.stop_timeouts.is_empty() {
         return;
     }
 
@@ -264,9 +264,7 @@ fn of_plan(
                 .get(description.workload().name)?
                 .nodes
                 .values();
-            let is_excused = evidence
-                .limits()
-                .any(|it| matches!(it, Limit::OperatorNeeded { .. }));
+            let is_excused = evidence.has(&OPERATOR_NEEDED);
             let need = if is_excused { Need::Listed } else { *need };
             (need, nodes.map(|node| node.last.ok).sum())
         }
@@ -376,7 +374,7 @@ pub(super) fn of_properties(subjects: &[Description], totals: &Totals, need: Nee
 /// Returns the row of a kept failure, unless it has failed again, or does not belong to this test. An accepted failure
 /// has one only if its run has no verdict, because that may hide a new failure.
 pub(super) fn of_kept(kept: &Standing) -> Option<Row> {
-    let is_cut_short = kept.evidence.has_limit(&Limit::KnownFailureEndedRun);
+    let is_cut_short = kept.evidence.has_limit(&known_failure_ended_run());
     let is_undecided = matches!(kept.state, State::Undecided { .. }) && !is_cut_short;
     if kept.accepted.is_some() && !is_undecided {
         return None;

@@ -16,7 +16,8 @@ use super::acceptance::Acceptance;
 use super::anomalies::{Anomalies, counterexample, covers_recovery, damaged};
 use super::rerun::Rerun;
 use super::symptom::{FailureKind, parts};
-use crate::judge::evidence::{Evidence, Limit};
+use crate::judge::evidence::Evidence;
+use crate::judge::omission::kinds::{KNOWN_FAILURE, known_failure_ended_run};
 use crate::judge::{RunResult, holds};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
@@ -67,13 +68,21 @@ impl Losses {
         if self.is_cut_short {
             // The early end explains these two.
             evidence.excuse_early_end();
-            evidence.omit(Limit::KnownFailureEndedRun);
+            evidence.omit(known_failure_ended_run());
         }
         if self.hides_recovery {
-            evidence.omit(Limit::KnownFailureHidRecovery);
+            evidence.omit(KNOWN_FAILURE.case(
+                "known-failure-hid-recovery",
+                "a known failure affected every update after the faults of a run, so the system may not have \
+                 recovered",
+            ));
         }
         if let Some(checker) = self.unfinished {
-            evidence.omit(Limit::KnownFailureMayHide { checker });
+            evidence.omit(KNOWN_FAILURE.case(
+                "known-failure-may-hide",
+                format!("`{checker}` could not look past a known failure, so it may have missed others in the same \
+                    run"),
+            ));
         }
     }
 }

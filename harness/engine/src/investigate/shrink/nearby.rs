@@ -21,7 +21,8 @@ use super::pace::{Pace, longest_outage_us};
 use super::trials::in_parallel;
 use crate::investigate::regression::{Checks, State};
 use crate::judge::RunResult;
-use crate::judge::evidence::{Evidence, Limit};
+use crate::judge::evidence::Evidence;
+use crate::judge::omission::kinds::known_failure_ended_run;
 use crate::plan::nemesis::MemberChange;
 use crate::plan::script::Script;
 use crate::run::coverage::{Operations, TRIES};
@@ -443,10 +444,10 @@ impl Seen {
                 .flat_map(|it| &it.holds)
                 .map(|hold| hold.point),
         );
-        if evidence.has_limit(&Limit::KnownFailureEndedRun) {
+        if evidence.has_limit(&known_failure_ended_run()) {
             let why = "an accepted failure ends its run early".to_owned();
             self.reasons.insert((number, why));
-            self.evidence.omit(Limit::KnownFailureEndedRun);
+            self.evidence.omit(known_failure_ended_run());
         } else if run.verdict.answer() == Answer::Valid {
             // A variant may miss an aimed fault or a final read. `has_trigger_of` and `unrecovered_node` judge those.
             evidence.excuse_early_end();

@@ -13,9 +13,6 @@
 //! so a layer that reports nothing cannot cause a pass. The [ledger](crate::conclude::ledger) does the counting,
 //! and `table.rs` has all kinds.
 
-mod limit;
-mod omission;
-mod symptom;
 mod table;
 mod text;
 
@@ -25,9 +22,6 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::SkippedCheck;
 use tribunal_histories::SortedMap;
 
-pub use self::limit::Limit;
-pub use self::omission::Omission;
-pub use self::symptom::{Harmless, Symptom};
 pub use self::table::Obligation;
 use crate::run::coverage::{Operations, Topic};
 
@@ -39,26 +33,6 @@ pub enum Scope {
     SomeRun,
     /// No other run can make up for one that misses it.
     EveryRun,
-}
-
-/// The reason why the files of a crashed node were not compared with other dumps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SkippedCrash {
-    /// They are not in the node's folder on this machine.
-    OutsideData,
-    /// They could not be copied or dumped.
-    Unreadable,
-    /// Their dump has no committed entry before its newest one.
-    NothingCommitted,
-    /// A fault may have torn or corrupted them.
-    Damaged,
-    /// The operator restarted the cluster, which may discard committed entries.
-    Bootstrapped,
-    /// The copies of later crashes displaced theirs.
-    TooMany { kept: usize },
-    /// The run had reached its limit for copying.
-    TooLarge { bytes_max: u64 },
 }
 
 /// Where the protocol events of a node come from.

@@ -44,7 +44,6 @@ macro_rules! table {
         }
     )*};
 }
-pub(super) use table;
 
 table! {
     /// Something that runs must count. One sentence may have the `names` of several.

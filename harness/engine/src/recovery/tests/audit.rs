@@ -252,7 +252,7 @@ impl Judged {
                 work.detail.as_deref().unwrap_or_default()
             )
         });
-        let omissions = self.evidence.omissions.iter().map(|it| it.sentence());
+        let omissions = self.evidence.omissions.iter().map(|it| it.text.clone());
         let summary = self.evidence.fresh_copies.iter().map(|it| it.text.clone());
         Vec::from_iter(stalls.chain(omissions).chain(summary)).join("\n")
     }

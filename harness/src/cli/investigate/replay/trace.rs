@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::conclude::{Doubt, Findings};
 use tribunal_engine::judge::LIVENESS;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::util::command;
@@ -20,6 +19,7 @@ use tribunal_report::folder::write_trace;
 use tribunal_report::{Fact, Report, sentences, table};
 use tribunal_session::files::{TRACE_FILE, outputs};
 use tribunal_session::publish::Publisher;
+use tribunal_simulator::omissions::LIVENESS_NOT_REPLAYED;
 use tribunal_simulator::options::{Runtime, SimulationOptions};
 
 use super::{Args, Comparison, of_verdict};
@@ -143,7 +143,11 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
     let needs_time = trace.end.violated == LIVENESS && !is_audit(trace);
     let mut doubts = Vec::new();
     if needs_time {
-        doubts.push(Limit::LivenessNotReplayed.into());
+        doubts.push(
+            LIVENESS_NOT_REPLAYED
+                .with("the recorded run violated liveness, which only its seed can show, because steps have no times")
+                .into(),
+        );
     } else if trace.end.verdict == Answer::Unknown.name() && verdict.answer() == Answer::Valid {
         let why = "the steps show no violation, but the recorded run had no verdict";
         doubts.push(Doubt::Incomplete(why.to_owned()));

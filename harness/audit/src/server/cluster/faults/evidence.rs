@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::judge::evidence::{Evidence, Limit};
+use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::omission::kinds::SCHEDULE_INCOMPLETE;
 use tribunal_engine::plan::nemesis::{Capability, Fault, ScheduledRound, Target};
 use tribunal_engine::run::coverage::Coverage;
+use tribunal_engine::util::quantity::counted;
 use tribunal_histories::NodeId;
 
 use super::Faults;
 use super::bootstrap::count_bootstraps;
+use crate::omissions::SCHEDULED_FAULT_SKIPPED;
 use crate::server::cluster::context::RunContext;
 
 impl Faults {
@@ -36,7 +39,10 @@ impl Faults {
                 && NodeId::all(run.plan.nodes).all(|node| named.contains(&node))
         };
         if run.plan.schedule.iter().any(isolates_all) {
-            return run.evidence.omit(Limit::PartitionOfAll);
+            return run.evidence.omit(SCHEDULED_FAULT_SKIPPED.case(
+                "partition-of-all",
+                "a scheduled partition cuts no link, because `of` names every node: name only one side",
+            ));
         }
 
         let count = |faults: &[(u64, Fault)]| faults.iter().filter(|it| !it.1.is_end()).count();
@@ -51,8 +57,11 @@ impl Faults {
         let planned = earlier.map_or(steps.sum(), |earlier| count(&earlier.faults));
         let injected = count(run.log.injected());
         if injected < planned && !self.tolerance.has_skipped && run.failure.is_none() {
-            run.evidence
-                .omit(Limit::ScheduleIncomplete { injected, planned });
+            run.evidence.omit(SCHEDULE_INCOMPLETE.with(format!(
+                "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not \
+                 overlap, and that the cluster has enough nodes for each",
+                counted(planned as u64, "scheduled fault")
+            )));
         }
     }
 }

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{Fault, MemberChange, Selection, ServerFault, Targets};
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::list::SECTOR;
 use crate::config::tables::faults::DownMax;
 use crate::config::tables::membership::Data;
+use crate::omissions::SCHEDULED_FAULT_SKIPPED;
 use crate::server::cluster::context::RunContext;
 use crate::server::cluster::nodes::Nodes;
 
@@ -42,7 +43,9 @@ impl Tolerance {
         if reduced.as_ref().map(Fault::nodes) != Some(fault.nodes()) {
             self.has_skipped = true;
             let fault = fault.to_string();
-            run.evidence.omit(Limit::ScheduledFaultSkipped { fault });
+            run.evidence.omit(SCHEDULED_FAULT_SKIPPED.with(format!(
+                "the scheduled `{fault}` was skipped, because it does not fit `down_max`, the members or their `min`"
+            )));
             return None;
         }
         reduced

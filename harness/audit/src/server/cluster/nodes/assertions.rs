@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::run::assertions::AssertionKind;
 use tribunal_histories::NodeId;
 
 use super::Nodes;
+use crate::omissions::{CATALOG_UNREAD, setup_not_reported};
 use crate::platform::container::{CHANNEL_IN_CONTAINER, MESSAGES};
 use crate::platform::process::program::{ProgramStart, TICK};
 use crate::server::assertions::{Failed, variables};
@@ -86,7 +86,7 @@ impl Nodes {
                 "no program sent antithesis_setup within {waited_s} s; if it needs longer, raise template.timeout_ms"
             )));
         } else {
-            run.evidence.omit(Limit::SetupNotReported { waited_s });
+            run.evidence.omit(setup_not_reported(waited_s));
         }
     }
 
@@ -112,9 +112,7 @@ impl Nodes {
         // A failure that is being shrunk has passed this check.
         if run.violations.first_assertion().is_none()
             || run.is_scripted()
-            || !run
-                .evidence
-                .has_limit(&Limit::SetupNotReported { waited_s })
+            || !run.evidence.has_limit(&setup_not_reported(waited_s))
         {
             return;
         }
@@ -162,7 +160,10 @@ impl Nodes {
             let has_failed = has_sources && start.run(CATALOG_TIMEOUT).is_err();
             if has_failed && names.iter().any(|name| name.ends_with(".py")) {
                 let group = group.name.clone();
-                run.evidence.omit(Limit::CatalogUnread { group });
+                run.evidence.omit(CATALOG_UNREAD.with(format!(
+                    "the Python assertions of {group} could not be listed, so unreached ones go unnoticed: see \
+                     catalog.log"
+                )));
             }
         }
     }

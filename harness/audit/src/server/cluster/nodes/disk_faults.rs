@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use tribunal_core::draw::{Domain, Draw};
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::plan::nemesis::{DiskLoss, FaultSpec};
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::machines::boot;
 use super::{DiskError, Nodes};
 use crate::config::tables::faults::DownMax;
+use crate::omissions::SECTOR_REPAIRED;
 use crate::platform::disk::{DiskOrder, clear};
 use crate::platform::folder::CorruptionKind;
 use crate::server::cluster::context::RunContext;
@@ -261,7 +262,10 @@ impl Nodes {
             CorruptionKind::Sector => was_serving && may_hide_loss,
         };
         if may_hide_loss && !is_accepted && self.damage.serving.contains_key(&node) {
-            run.evidence.omit(Limit::SectorRepaired);
+            run.evidence.omit(SECTOR_REPAIRED.with(
+                "a damaged file was repaired after its node had served with it, so lost elements \
+                    may look stale",
+            ));
         }
 
         let order = if is_accepted {

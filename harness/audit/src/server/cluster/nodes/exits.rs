@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::deaths;
@@ -16,6 +15,7 @@ use super::hints::start_hint;
 use super::{BootstrapState, Nodes};
 use crate::Time;
 use crate::config::group::{Probe, Restart};
+use crate::omissions::ERROR_EXCUSED;
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::{NodeExit, Stopped};
 use crate::server::cluster::context::RunContext;
@@ -142,10 +142,15 @@ impl Nodes {
             }
             Judgement::RetryStart => {
                 server.retries.wait();
-                run.evidence.omit(Limit::StartRetried {
-                    node: run.plan.settings.label(node),
-                    status: end.status.to_string(),
-                });
+                run.evidence.omit(ERROR_EXCUSED.case(
+                    "start-retried",
+                    format!(
+                        "{node} exited ({status}) after a restart, and was started again because a fault may have \
+                         disturbed it: see its log",
+                        node = run.plan.settings.label(node),
+                        status = end.status
+                    ),
+                ));
             }
             Judgement::StaysDown => {
                 self.damage.given_up.insert(node);
@@ -194,10 +199,13 @@ impl Nodes {
         }
 
         if run.has_begun || !status.success() {
-            run.evidence.omit(Limit::RestartedByPolicy {
-                node: run.plan.settings.label(node),
-                status: status.to_string(),
-            });
+            run.evidence.omit(ERROR_EXCUSED.case(
+                "restarted-by-policy",
+                format!(
+                    "{node} exited ({status}) and was restarted by its policy: without `restart`, that is a failure",
+                    node = run.plan.settings.label(node)
+                ),
+            ));
         }
     }
 

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::plan::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
@@ -16,6 +15,7 @@ use crate::config::claims::needs_disks;
 use crate::config::group::{Group, Probe};
 use crate::config::network_kind::NetworkKind;
 use crate::config::topology::ProcessOwner;
+use crate::omissions::OPTION_UNUSED;
 use crate::platform::container::{
     Builder, CHANNEL_IN_CONTAINER, Container, SHARED_VOLUMES, mirror_root, mount_mirror,
 };
@@ -51,7 +51,10 @@ impl Nodes {
 
         let keys = run.plan.settings.omitted_keys.clone();
         if !keys.is_empty() {
-            run.evidence.omit(Limit::KeysNotApplied { keys });
+            run.evidence.omit(OPTION_UNUSED.case(
+                "keys-not-applied",
+                format!("the services ran without {}", keys.join(", ")),
+            ));
         }
 
         // Both containers are mounted now, so that no power failure can lose the folders of the second.

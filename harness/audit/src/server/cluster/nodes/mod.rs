@@ -22,7 +22,7 @@ use std::ops::Index;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use tribunal_engine::judge::evidence::{Effect, Limit, Omission};
+use tribunal_engine::judge::evidence::{Effect, StopTimeout};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -36,6 +36,7 @@ use super::context::RunContext;
 use crate::Time;
 use crate::config::settings::nodes::FilledFile;
 use crate::events::{EventTail, JudgedEvents};
+use crate::omissions::{FAULTS_UNAVAILABLE, OUTPUT_OVERWRITTEN};
 use crate::platform::process::clock::{ClockBackend, ClockState};
 use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::has_ended_child;
@@ -97,7 +98,7 @@ pub(crate) enum BootstrapState {
 /// The nodes' part of an ended run.
 pub(super) struct NodesRecord {
     pub(super) ends: Vec<NodeEnds>,
-    pub(super) stop_timeouts: Vec<Omission>,
+    pub(super) stop_timeouts: Vec<(StopTimeout, bool)>,
     pub(super) had_disk_errors: bool,
     pub(super) received: Received,
     pub(super) log_lengths: LogLengths,
@@ -252,10 +253,16 @@ impl Nodes {
             .iter()
             .find_map(|node| node.signal_error.get().cloned())
         {
-            run.evidence.omit(Limit::SignalNotSent { why });
+            run.evidence.omit(FAULTS_UNAVAILABLE.case(
+                "signal-not-sent",
+                format!("a node could not be killed or paused: {why}"),
+            ));
         }
         if self.channels.may_have_lost() {
-            run.evidence.omit(Limit::AssertionsOverwritten);
+            run.evidence.omit(OUTPUT_OVERWRITTEN.case(
+                "assertions-overwritten",
+                "a program overwrote sdk.jsonl, so assertions may be lost: append to it, or use virtual time",
+            ));
         }
 
         let asked = self.disks.collect_evidence(run, &self.servers);

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers;
@@ -14,6 +13,7 @@ use super::Nodes;
 use super::hints::health_hint;
 use crate::config::group::{Condition, Dependency, Group, Restart};
 use crate::config::settings::{JOB_TIMEOUT, SETUP_WAIT};
+use crate::omissions::{SETUP_ASSUMED, service_completed};
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::TICK;
@@ -127,9 +127,7 @@ impl Nodes {
 
         while !stop() && run.failure.is_none() && !self.channels.received.is_set_up {
             for node in pending.extract_if(.., |it| self.servers[it.index()].has_completed) {
-                run.evidence.omit(Limit::ServiceCompleted {
-                    service: service(node),
-                });
+                run.evidence.omit(service_completed(&service(node)));
             }
             pending.retain(|node| !containers::listens(host_of_node(*node)));
             let has_others = self
@@ -141,10 +139,15 @@ impl Nodes {
             }
 
             if began.elapsed() >= SETUP_WAIT {
-                return run.evidence.omit(Limit::ServiceStillRunning {
-                    service: service(pending[0]),
-                    waited_s: SETUP_WAIT.as_secs(),
-                });
+                return run.evidence.omit(SETUP_ASSUMED.case(
+                    "service-still-running",
+                    format!(
+                        "runs waited {waited_s} s for {service} to exit or open a port: give it `x-tribunal: {{job: \
+                         false}}`, or `true` if it is part of the setup",
+                        service = service(pending[0]),
+                        waited_s = SETUP_WAIT.as_secs()
+                    ),
+                ));
             }
             std::thread::sleep(TICK * 5);
             self.poll(run);

@@ -8,12 +8,14 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
+use tribunal_engine::judge::evidence::{Evidence, StopTimeout};
 use tribunal_engine::plan::nemesis::STOP;
 use tribunal_engine::run::coverage::Coverage;
+use tribunal_engine::util::quantity::grouped;
 use tribunal_histories::NodeId;
 
 use super::Nodes;
+use crate::omissions::{STOP_DISTURBED, STOP_TIMED_OUT};
 use crate::platform::container;
 use crate::server::cluster::context::RunContext;
 use crate::server::crash::Occasion;
@@ -39,10 +41,35 @@ pub(super) struct Stops {
     completed: BTreeMap<NodeId, u64>,
     /// The nodes that start as their new version the next time.
     pub(super) upgrading: BTreeSet<NodeId>,
-    /// An omission for each stop that ended in a kill.
-    pub(super) timeouts: Vec<Omission>,
+    /// The stops that ended in a kill, each with whether other faults disturbed it.
+    pub(super) timeouts: Vec<(StopTimeout, bool)>,
     /// The node of the last of those.
     slowest: Option<NodeId>,
+}
+
+fn stop_timeout(run: &RunContext, node: NodeId, timeout: Duration) -> StopTimeout {
+    StopTimeout {
+        at: Duration::from_micros(run.now_us()),
+        node: run.plan.settings.label(node),
+        timeout,
+    }
+}
+
+/// Records a stop that ended in a kill. That is a symptom, unless other faults have disturbed the stop.
+pub(crate) fn record_stop_timeout(evidence: &mut Evidence, stop: StopTimeout, is_disturbed: bool) {
+    let (node, ms) = (&stop.node, grouped(stop.timeout.as_millis() as u64));
+    let remedy = "raise timeout_ms in [stop] or stop_grace_period";
+    if is_disturbed {
+        evidence.omit(STOP_DISTURBED.with(format!(
+            "{node} was killed {ms} ms after its stop signal, while other faults were active: to let it finish, {remedy}"
+        )));
+    } else {
+        evidence.omit(STOP_TIMED_OUT.with(format!(
+            "{node} had not exited {ms} ms after its stop signal, and was killed: check its handler, or {remedy}"
+        )));
+    }
+
+    evidence.stop_timeouts.insert(stop);
 }
 
 impl Nodes {
@@ -106,25 +133,11 @@ impl Nodes {
             || others.any(|it| {
                 !it.is_up() && !run.membership.outside().contains(it.id) || it.stopping.is_some()
             });
-        let timeout_ms = self.current_group(run, node).stop_timeout.as_millis() as u64;
+        let timeout = self.current_group(run, node).stop_timeout;
         self.stops.slowest = Some(node);
 
-        let (node, at_us) = (run.plan.settings.label(node), run.now_us());
-        self.stops.timeouts.push(if is_disturbed {
-            Limit::StopDisturbed {
-                node,
-                timeout_ms,
-                at_us,
-            }
-            .into()
-        } else {
-            Symptom::StopTimedOut {
-                node,
-                timeout_ms,
-                at_us,
-            }
-            .into()
-        });
+        let timeout = stop_timeout(run, node, timeout);
+        self.stops.timeouts.push((timeout, is_disturbed));
     }
 
     pub(crate) fn has_stopping_node(&self) -> bool {
@@ -176,11 +189,8 @@ impl Nodes {
 
             self.examine_stop(run, node, Occasion::Shutdown(node), &stopped);
             if must_exit && stopped.has_timed_out {
-                run.evidence.omit(Symptom::StopTimedOut {
-                    node: run.plan.settings.label(node),
-                    timeout_ms: timeout.as_millis() as u64,
-                    at_us: run.now_us(),
-                });
+                let timeout = stop_timeout(run, node, timeout);
+                record_stop_timeout(&mut run.evidence, timeout, false);
             }
         }
 

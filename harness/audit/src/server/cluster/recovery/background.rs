@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::history_of;
 use tribunal_engine::recovery::probes;
 use tribunal_engine::recovery::progress::Watch;
@@ -13,6 +12,7 @@ use tribunal_histories::NodeSet;
 use super::{Recovery, patience};
 use crate::Time;
 use crate::config::tables::output::AtLeastOnce;
+use crate::omissions::OUTPUT_STOPPED;
 use crate::platform::process::program::TICK;
 use crate::server::keyed::Output;
 use crate::server::keyed::at_least_once::Jobs;
@@ -144,7 +144,10 @@ impl Recovery<'_> {
                 vec![Work::new(
                     Part::Worker,
                     NodeSet::EMPTY,
-                    Blame::gap(Symptom::OutputStopped { property }),
+                    Blame::gap(OUTPUT_STOPPED.with(format!(
+                        "in a run, no line matched “{property}” after the faults, unlike before them, so the work may \
+                         have stopped: see the logs"
+                    ))),
                 )]
             });
         }

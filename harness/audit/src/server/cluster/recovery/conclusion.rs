@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use tribunal_engine::judge::evidence::{Limit, Symptom};
+use tribunal_engine::judge::evidence::Symptom;
+use tribunal_engine::judge::omission::kinds::OPERATOR_NEEDED;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_engine::plan::nemesis::{Fault, Selection};
 use tribunal_engine::recovery::operations::standbys;
@@ -53,7 +54,9 @@ impl Recovery<'_> {
             }
             return run
                 .evidence
-                .omit_all(is_down.then_some(Limit::OperatorNeeded { fault }));
+                .omit_all(is_down.then_some(OPERATOR_NEEDED.with(format!(
+                    "the cluster did not recover from `{fault}`, which needs an operator, so a run lacks final reads"
+                ))));
         }
 
         if let Some(why) = self.mistake_in_subject() {

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::transactions::level::Precedence;
-use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
@@ -15,6 +14,7 @@ use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
 use tribunal_histories::{EventRecord, History, Kind, NodeId, NodeSet, Process, Value};
 
 use super::Recovery;
+use crate::omissions::KEY_NOT_COMPARED;
 use crate::output::shown;
 use crate::server::judge::history_so_far;
 
@@ -145,9 +145,13 @@ impl Recovery<'_> {
         for key in &comparison.keys {
             let answers = comparison.answers.remove(key).unwrap_or_default();
             if answers.is_empty() && may_lag {
-                self.cluster.run.evidence.omit(Symptom::KeyNotCompared {
-                    key: shown(&key.to_string()),
-                });
+                self.cluster
+                    .run
+                    .evidence
+                    .omit(KEY_NOT_COMPARED.with(format!(
+                        "no replica answered the last read of key {key}, so its value may be lost: see the logs",
+                        key = shown(&key.to_string())
+                    )));
             }
             self.cluster
                 .recovered

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
+use tribunal_engine::judge::evidence::Omission;
 use tribunal_engine::plan::declarations::Effect;
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::recovery::progress::{Step, Watch};
@@ -21,6 +21,7 @@ use tribunal_histories::{Kind, NodeSet, Value};
 use super::{Recovery, patience};
 use crate::Time;
 use crate::config::tables::CheckerTable;
+use crate::omissions::{RESULTS_EXPIRED, STABILITY_UNCHECKED};
 use crate::server::judge::history_so_far;
 use crate::server::plugins::checker::{Wait, check_eventually};
 
@@ -321,7 +322,17 @@ impl Recovery<'_> {
 /// Says why a checker was not seen to hold until its deadline.
 fn unwatched(checker: String, held_s: u64, outcome: Outcome) -> Omission {
     match outcome {
-        Outcome::Expired => Symptom::ResultsExpired { checker, held_s }.into(),
-        _ => Limit::StabilityUnchecked { checker, held_s }.into(),
+        Outcome::Expired => RESULTS_EXPIRED
+            .with(format!(
+                "`{checker}` held for {held_s} s, and its results then disappeared: if they expire, set `stable_ms` \
+                 to the time for which it must stay true"
+            ))
+            .into(),
+        _ => STABILITY_UNCHECKED
+            .with(format!(
+                "`{checker}` held for {held_s} s, and was not watched for longer: set `stable_ms` to the time for \
+                 which it must stay true"
+            ))
+            .into(),
     }
 }

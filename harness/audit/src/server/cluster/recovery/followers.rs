@@ -4,7 +4,8 @@
 //! operations are not part of the checked history.
 
 use tribunal_core::draw::{Domain, Draw};
-use tribunal_engine::judge::obligation::{Limit, Obligation};
+use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::judge::omission::kinds::outages_untested;
 use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::outages::{self, Demand, Hints};
 use tribunal_engine::recovery::replicas::Replicas;
@@ -116,13 +117,9 @@ impl Recovery<'_> {
                 && !outages.replicas.and(self.client_nodes()).is_empty()
             {
                 let why = format!("only the fresh copy had outages, because {obstacle}");
-                self.record_mut().omissions.push(
-                    Limit::OutagesUntested {
-                        why,
-                        is_promised: false,
-                    }
-                    .into(),
-                );
+                self.record_mut()
+                    .omissions
+                    .push(outages_untested(&why, false).into());
             }
         }
     }

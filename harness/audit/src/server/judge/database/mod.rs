@@ -9,9 +9,11 @@ use std::time::Duration;
 
 use tribunal_checkers::Answer;
 use tribunal_checkers::transactions::strongest_levels;
-use tribunal_engine::judge::evidence::{Evidence, IsolationLevels, Limit, Symptom};
+use tribunal_engine::judge::evidence::{Evidence, IsolationLevels};
 use tribunal_engine::judge::obligation::{Counts, Obligation};
+use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
 use tribunal_engine::judge::{Judged, RunResult};
+use tribunal_engine::util::quantity::counted;
 use tribunal_histories::{History, Outcome};
 use tribunal_report::exit::interrupted;
 
@@ -19,6 +21,7 @@ use self::promises::{Promises, is_claim, writes};
 use super::programs::{Programs, request};
 use crate::config::database::statements::has_unique_index;
 use crate::config::database::url::Protocol;
+use crate::omissions::{COMMITS_UNREAD, REQUESTS_UNSUPPORTED};
 use crate::server::client::database::{Unsupported, read_warnings};
 use crate::server::client::results::shows_data;
 use crate::server::ended_run::EndedRun;
@@ -133,7 +136,9 @@ pub(super) fn add_evidence(
         );
     }
     for Unsupported { description, .. } in unsupported {
-        evidence.omit(Limit::RequestsUnsupported { description });
+        evidence.omit(
+            REQUESTS_UNSUPPORTED.case(&description, format!("the server refuses {description}")),
+        );
     }
     if let Ok(count @ 1..) = (Promises {
         plan,
@@ -144,10 +149,16 @@ pub(super) fn add_evidence(
     .lost_commit()
         && run.ending.answer() == Answer::Valid
     {
-        evidence.omit(Symptom::CommitsUnread { count });
+        evidence.omit(COMMITS_UNREAD.with(format!(
+            "{} may be lost: no final read of their keys succeeded at the primary",
+            counted(count, "acknowledged write")
+        )));
     }
     if plan.lagging_bank().is_some() {
-        evidence.omit(Limit::OnlyTotalChecked);
+        evidence.omit(WEAK_WORKLOAD.case(
+            "only-total-checked",
+            "lost transfers: replicas may lag, so only the total and the signs of balances were checked",
+        ));
     }
 
     // Without that result, the history may satisfy levels that the database does not.

@@ -133,9 +133,9 @@ impl EndedRun {
 
         self.events.last_mut().unwrap().error = error;
 
-        *self.faults.operations.entry(function).or_default() += count;
+        *self.coverage.operations.entry(function).or_default() += count;
         for node in nodes {
-            let covered = self.faults.nodes.entry(node).or_default();
+            let covered = self.coverage.nodes.entry(node).or_default();
             covered.all += count;
             if self.healed_after.is_some() {
                 covered.last += count;

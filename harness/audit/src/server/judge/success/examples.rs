@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::judge::evidence::{Limit, Omission, Symptom};
+use tribunal_engine::judge::evidence::{Evidence, Limit};
+use tribunal_engine::judge::omission::kinds::{ERROR_NOT_LISTED, ERROR_TOOK_EFFECT, NOT_DEFINITE};
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_histories::{EventRecord, History, Kind, Outcome, Process};
 
 use super::reason;
 use crate::Time;
 use crate::config::network_kind::NetworkKind;
+use crate::omissions::OPERATION_BROKEN;
 use crate::server::client::advice;
 use crate::server::client::error::Detail;
 use crate::server::ended_run::EndedRun;
@@ -112,19 +114,27 @@ impl<'a> Failures<'a> {
     }
 
     /// Reports a kind of operation that never succeeded, and replies that the subject file should classify.
-    pub(crate) fn omissions(&self, stop: &dyn Fn() -> bool) -> Vec<Omission> {
+    pub(crate) fn add_omissions(&self, evidence: &mut Evidence, stop: &dyn Fn() -> bool) {
         if self.working.is_empty() {
-            return Vec::new();
+            return;
         }
-        let mut omissions = Vec::from_iter(self.broken_operation().map(Omission::from));
+
+        if let Some((operation, example)) = self.broken_operation() {
+            evidence.omit(
+                OPERATION_BROKEN.with(format!("in a run, no `{operation}` succeeded: {example}")),
+            );
+            if !self.run.working.contains(&operation) {
+                evidence.broken_operations.insert(operation);
+            }
+        }
         if self.plan.uses_operation_tables() {
-            omissions.extend(self.unlisted_refusal(stop).map(Omission::from));
-            omissions.extend(self.unlisted_absence().map(Omission::from));
+            evidence.omit_all(self.unlisted_refusal(stop));
+            evidence.omit_all(self.unlisted_absence());
         }
-        omissions
     }
 
-    fn broken_operation(&self) -> Option<Symptom> {
+    /// Returns a kind of operation that never succeeded, and a typical failure of it.
+    fn broken_operation(&self) -> Option<(String, String)> {
         let is_broken = |it: &Attempt| {
             let is_refusal = it.kind == Kind::Fail
                 && self.plan.declarations().of(it.function()).refusable == Some(true);
@@ -136,12 +146,7 @@ impl<'a> Failures<'a> {
         let example = self
             .typical(|it| it.function() == operation)?
             .explain(self.plan);
-        let needs_no_fault = !self.run.working.contains(&operation);
-        Some(Symptom::OperationBroken {
-            operation,
-            example,
-            needs_no_fault,
-        })
+        Some((operation, example))
     }
 
     /// Suggests listing a frequent error as definite, unless the history shows that such updates take effect.
@@ -168,9 +173,15 @@ impl<'a> Failures<'a> {
             )
         };
         if answer(true) != Some(Answer::Invalid) {
-            return Some(Limit::RefusalNotListed { error, entry });
+            return Some(ERROR_NOT_LISTED.case(
+                NOT_DEFINITE,
+                format!("updates that got '{error}' have an unknown outcome: if they never take effect, add `definite \
+                    = [{entry}]` to [client]"),
+            ));
         }
-        (answer(false) == Some(Answer::Valid)).then_some(Limit::ErrorTookEffect { error })
+        (answer(false) == Some(Answer::Valid)).then_some(ERROR_TOOK_EFFECT.with(format!(
+            "updates that got '{error}' have an unknown outcome, and some took effect"
+        )))
     }
 
     fn unlisted_absence(&self) -> Option<Limit> {
@@ -181,11 +192,15 @@ impl<'a> Failures<'a> {
                 .detail
                 .absent()
                 .filter(|_| is_read && table.absent.is_empty())?;
-            Some(Limit::AbsenceNotListed {
-                operation: it.function().to_owned(),
-                error: it.error.clone(),
-                entry,
-            })
+            Some(ERROR_NOT_LISTED.case(
+                "absence-not-listed",
+                format!(
+                    "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to \
+                     [operation.{operation}]",
+                    operation = it.function(),
+                    error = it.error
+                ),
+            ))
         })
     }
 

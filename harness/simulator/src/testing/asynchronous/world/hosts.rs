@@ -9,7 +9,8 @@ use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::time::sleep;
 use tribunal_checkers::Spec;
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
+use tribunal_engine::judge::omission::kinds::DATA_OUTSIDE_DISK;
 use tribunal_engine::plan::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
@@ -214,7 +215,14 @@ impl<'a, S: Spec> Hosts<'a, S> {
             log.evidence.count(measured, 0);
         }
         if !has_disk && log.evidence.effect(Effect::PowerFailures) > Some(0) {
-            log.evidence.omit(Limit::AsyncDiskUnused);
+            log.evidence.omit(
+                DATA_OUTSIDE_DISK
+                    .case(
+                        "async-disk-unused",
+                        "power failures reach only the files of `asynchronous::fs`, and a run wrote none",
+                    )
+                    .minor(),
+            );
         }
     }
 

@@ -44,7 +44,7 @@ impl<S: Spec> World<S> {
         };
         for (_, fault) in &log.script.faults {
             outcomes
-                .faults
+                .coverage
                 .faults
                 .entry(fault.name())
                 .or_default()

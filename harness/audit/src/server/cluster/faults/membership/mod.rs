@@ -10,13 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tribunal_core::draw::{Domain, Draw};
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::judge::obligation::Obligation;
 use tribunal_engine::plan::nemesis::MemberChange;
 use tribunal_histories::{NodeId, NodeSet};
 
 use self::requests::{Request, Requester, poll_request};
 use crate::config::tables::membership::{ADD, LIST, MembershipTable, REMOVE, Start};
+use crate::omissions::MEMBER_CHANGE_REFUSED;
 use crate::server::cluster::clients::Clients;
 use crate::server::cluster::context::RunContext;
 use crate::server::cluster::context::roster::{Answer, Change};
@@ -421,10 +422,13 @@ fn record_failure(
     run.evidence.count(Effect::MemberChangesFailed, 1);
     let is_scheduled = !run.plan.schedule.is_empty();
     if is_scheduled || run.membership.roster.healed_us.is_some() {
-        run.evidence.omit(Limit::MemberChangeRefused {
-            change,
-            is_scheduled,
-        });
+        run.evidence.omit(
+            MEMBER_CHANGE_REFUSED
+                .with(format!(
+                    "the cluster kept refusing to {change}; see membership.log"
+                ))
+                .minor_unless(is_scheduled),
+        );
     }
     if failed.kind.is_addition() && table.start != Start::Always {
         stop_spare(run, nodes, failed.node);

@@ -6,13 +6,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use tribunal_engine::judge::evidence::{Effect, Limit};
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::judge::omission::kinds::DATA_OUTSIDE_DISK;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
 use crate::Time;
 use crate::config::topology::ProcessOwner;
+use crate::omissions::SHARED_VOLUME_SPARED;
 use crate::platform::container::{MESSAGES, refresh_shared_volumes};
 use crate::platform::disk::{DiskOrder, DiskReport, NodeDisk, OpenFiles};
 use crate::platform::hosts::host_of_node;
@@ -117,9 +119,9 @@ impl Disks {
             report.is_ok_and(|report| report.evidence.effect(Effect::ChangesSeen) == Some(0))
         });
         if !is_unused {
-            run.evidence.omit(Limit::SharedVolumeSpared {
-                fault: fault.to_owned(),
-            });
+            run.evidence.omit(SHARED_VOLUME_SPARED.with(format!(
+                "`{fault}` does not reach shared volumes: give the node a volume of its own"
+            )));
         }
     }
 
@@ -198,11 +200,18 @@ impl Disks {
                 let node = run.plan.settings.label(*node);
                 match usage {
                     _ if is_bookkeeping(&file) || server.start.log == Path::new(&file) => {}
-                    OutsideUse::ReadBack => {
-                        run.evidence.omit(Limit::DataOutsideDisk { node, file })
-                    }
+                    OutsideUse::ReadBack => run.evidence.omit(DATA_OUTSIDE_DISK.with(format!(
+                        "{node} keeps data in {file}, which disk faults do not reach: move it into {{data}}"
+                    ))),
                     _ if is_output => {}
-                    _ => run.evidence.omit(Limit::FileOutsideDisk { node, file }),
+                    _ => run.evidence.omit(
+                        DATA_OUTSIDE_DISK
+                            .case(
+                                "file-outside-disk",
+                                format!("disk faults do not reach files outside {{data}}, such as {file} of {node}"),
+                            )
+                            .minor(),
+                    ),
                 }
             }
         }
