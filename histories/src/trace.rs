@@ -182,7 +182,12 @@ impl Trace {
     /// # Errors
     ///
     /// If the input is not a trace, is incomplete, or cannot be replayed by this build.
-    pub fn read(input: impl BufRead) -> Result<Self, TraceError> {
+    pub fn read(mut input: impl BufRead) -> Result<Self, TraceError> {
+        Self::read_from(&mut input)
+    }
+
+    /// Has no type parameter, so it is compiled once, and optimised whoever calls it.
+    fn read_from(input: &mut dyn BufRead) -> Result<Self, TraceError> {
         let mut texts = input.lines();
         let first = texts.next().transpose()?.unwrap_or_default();
         let header: serde_json::Value =

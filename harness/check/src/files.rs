@@ -9,7 +9,9 @@ use tribunal_histories::format::{
     self, Alternatives, CannotWrite, Control, EDN_COMMENT, Hints, LoadError, ReadError, Reading,
     Rereading, decode,
 };
-use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded, file};
+use tribunal_histories::{
+    BuildOptions, EventRecord, EventWriter, Format, History, Kind, Loaded, Synthesis, file,
+};
 use tribunal_report::exit::Failure;
 use tribunal_report::progress::note;
 use tribunal_session::input::allowance::Allowance;
@@ -279,9 +281,43 @@ impl HistoryOutput {
         })
     }
 
+    /// Writes a history that was read from a file of the format `origin`.
+    pub fn write_history(&self, history: &History, origin: Format) -> anyhow::Result<()> {
+        // If an invocation was not recorded, writing it would claim to know when its operation began.
+        let is_recorded = |event: &EventRecord| !history.is_untimed() || event.kind != Kind::Invoke;
+        self.write(origin, |writer| {
+            let mut events = history.records().filter(is_recorded);
+            events.try_for_each(|event| writer.write(&event))
+        })
+    }
+
+    /// Writes a synthetic history, and returns the number of its operations. Now and then, `goes_on` gets that number.
+    pub fn write_synthesis(
+        &self,
+        synthesis: Synthesis,
+        goes_on: &mut dyn FnMut(u64) -> bool,
+    ) -> anyhow::Result<u64> {
+        // Reading the clock takes longer than creating an event.
+        const ASK_EVERY: u64 = 1 << 14;
+
+        let mut invoked = 0;
+        self.write(self.format, |writer| {
+            for event in synthesis.events() {
+                let is_invocation = event.kind == Kind::Invoke;
+                invoked += u64::from(is_invocation);
+                if is_invocation && invoked.is_multiple_of(ASK_EVERY) && !goes_on(invoked) {
+                    break;
+                }
+                writer.write(&event)?;
+            }
+            Ok(())
+        })?;
+        Ok(invoked)
+    }
+
     /// Passes a writer to `write`, and completes the output. `origin` is the format that defines the meaning of the
     /// values.
-    pub fn write(
+    fn write(
         &self,
         origin: Format,
         write: impl FnOnce(&mut dyn EventWriter) -> io::Result<()>,

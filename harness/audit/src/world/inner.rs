@@ -12,14 +12,14 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tribunal_engine::judge::evidence::Evidence;
+use tribunal_engine::judge::evidence::{Evidence, Limit};
 use tribunal_engine::judge::omission::kinds::RDRAND_VISIBLE;
 use tribunal_engine::judge::{RunResult, history_of};
 use tribunal_engine::run::coverage::Topic;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::util::log;
 use tribunal_report::folder::write_history;
-use tribunal_virtual_time::{Gap, PRIVATE, hosts, journal};
+use tribunal_virtual_time::{Gap, LateRefusal, PRIVATE, hosts, journal};
 
 use super::input::RunInput;
 use super::outcomes::{self, JudgedRun};
@@ -169,32 +169,10 @@ impl InnerRun {
         if let Ok(gaps) = gaps {
             let mut refusals = Vec::new();
             for gap in serde_json::from_slice::<Vec<Gap>>(&gaps)? {
-                run.evidence.omit(match gap {
-                    Gap::Counter => MACHINE_LIMITED.case(
-                        "counter-visible",
-                        "programs that read the processor's counter see real time, and do not replay: use Linux 6.12 \
-                         or later",
-                    ),
-                    Gap::Preemption => MACHINE_LIMITED.case(
-                        "no-preemption",
-                        "races between two system calls: this machine has no hardware breakpoints to pre-empt threads",
-                    ),
-                    Gap::Locks(program) => TARGETS_NOT_FOUND.case(
-                        "locks-not-found",
-                        format!("races at the locks of {program}: none of its own was found; if it has any, build it \
-                            with Go 1.18 or later"),
-                    ),
-                    Gap::IoUring => IO_URING_REFUSED
-                        .with("a program asked for io_uring and ran without it: use --real-time to test that code"),
-                    Gap::Rdrand(program) => RDRAND_VISIBLE.with(format!(
-                        "{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` \
-                         reports a difference"
-                    )),
-                    Gap::Refusal(refusal) => {
-                        refusals.push(refusal);
-                        continue;
-                    }
-                });
+                match limit_of(gap) {
+                    Ok(limit) => run.evidence.omit(limit),
+                    Err(refusal) => refusals.push(refusal),
+                }
             }
             hindrance::weigh_refusals(&mut run.outcomes, &refusals, &plan.describe());
         }
@@ -222,4 +200,31 @@ pub(super) fn from_outside(json: &str, finished_dir: &Path) -> String {
     let inside = inner_folder().join(finished_dir.file_name().unwrap_or_default());
     let outside = Json::from(finished_dir.to_string_lossy()).to_string();
     json.replace(&*inside.to_string_lossy(), outside.trim_matches('"'))
+}
+
+/// Returns the limit that a gap of the world stands for. A refused call is none, because it may change the verdict.
+fn limit_of(gap: Gap) -> Result<Limit, LateRefusal> {
+    Ok(match gap {
+        Gap::Counter => MACHINE_LIMITED.case(
+            "counter-visible",
+            "programs that read the processor's counter see real time, and do not replay: use Linux 6.12 \
+             or later",
+        ),
+        Gap::Preemption => MACHINE_LIMITED.case(
+            "no-preemption",
+            "races between two system calls: this machine has no hardware breakpoints to pre-empt threads",
+        ),
+        Gap::Locks(program) => TARGETS_NOT_FOUND.case(
+            "locks-not-found",
+            format!("races at the locks of {program}: none of its own was found; if it has any, build it \
+                with Go 1.18 or later"),
+        ),
+        Gap::IoUring => IO_URING_REFUSED
+            .with("a program asked for io_uring and ran without it: use --real-time to test that code"),
+        Gap::Rdrand(program) => RDRAND_VISIBLE.with(format!(
+            "{program} can use the processor's random numbers (`rdrand`): if it does, `tribunal replay` \
+             reports a difference"
+        )),
+        Gap::Refusal(refusal) => return Err(refusal),
+    })
 }

@@ -146,7 +146,8 @@ impl Remaining {
     fn catch_up(&mut self, now_us: u64) {
         if let Some((_, index)) = self.continues.take_if(|it| it.0 <= now_us + READ_US) {
             let note = hosts::branch_note(index).expect("the branch is due");
-            let script: Script = serde_json::from_str(&note).expect("the note is a script");
+            let script: Script =
+                serde_json::from_slice(note.as_bytes()).expect("the note is a script");
             self.add(script.resolved(self.faults));
         }
         for number in 0..self.holds.len() {
@@ -331,9 +332,7 @@ fn call(operation: ScriptedOperation) -> (u64, usize, Call) {
 
 /// Reads the script that a run has written.
 pub(super) fn read_script(folder: &Path) -> io::Result<Script> {
-    Ok(serde_json::from_str(&fs::read_to_string(
-        folder.join(DONE),
-    )?)?)
+    Ok(serde_json::from_slice(&fs::read(folder.join(DONE))?)?)
 }
 
 /// Reads that script, and removes its file.

@@ -23,6 +23,7 @@ use crate::judge::omission::kinds::{
 pub use crate::judge::omission::{Harmless, Limit, Omission, Symptom};
 pub use crate::plan::nemesis::{Effect, Effects};
 use crate::run::assertions::Assertions;
+use crate::util::json::read_once;
 
 /// What a fresh copy of the system has shown, in one line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -45,6 +46,7 @@ const STOP_TIMEOUTS_MAX: usize = 64;
 
 /// The evidence of one run, or of several.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Evidence {
     /// How often each effect occurred. An effect that the subject does not measure has no entry.
     pub effects: Effects,
@@ -79,6 +81,8 @@ pub struct Evidence {
     #[serde(default, skip_serializing_if = "SortedSet::is_empty")]
     pub fresh_copies: SortedSet<RecoverySummary>,
 }
+
+read_once!(Evidence);
 
 impl Evidence {
     /// Adds to the count of an effect. A count of 0 records that the effect was measured.

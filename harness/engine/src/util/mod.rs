@@ -3,6 +3,7 @@
 pub mod command;
 pub mod date;
 pub mod deadline;
+pub(crate) mod json;
 pub mod log;
 pub mod machine;
 pub mod moment;

@@ -7,7 +7,7 @@ use tribunal_check::options::{ORDERS, PROCESS_REUSES};
 use tribunal_check::{out_of_order, require_one_verdict};
 use tribunal_engine::util::quantity::counted;
 use tribunal_histories::format::{Column, Hints, Reading};
-use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse, Value};
+use tribunal_histories::{BuildOptions, Format, Order, ProcessReuse, Value};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::progress::note;
 use tribunal_session::input::allowance::Allowance;
@@ -111,12 +111,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         .into());
     }
 
-    // If an invocation was not recorded, writing it would claim to know when its operation began.
-    let is_recorded = |event: &EventRecord| !history.is_untimed() || event.kind != Kind::Invoke;
-    output.write(loaded.origin, |writer| {
-        let mut events = history.records().filter(is_recorded);
-        events.try_for_each(|event| writer.write(&event))
-    })?;
+    output.write_history(history, loaded.origin)?;
     if args.quiet {
         return Ok(Exit::Valid);
     }

@@ -9,7 +9,7 @@ use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::util::parse::seed;
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::synthetic::{self, ANOMALIES, Anomaly, Invalid};
-use tribunal_histories::{Format, Kind, Synthesis, SyntheticModel};
+use tribunal_histories::{Format, Synthesis, SyntheticModel};
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::progress::{Progress, note};
 use tribunal_session::interrupt;
@@ -129,9 +129,6 @@ fn anomaly(text: &str) -> Result<&'static Anomaly, String> {
     found.ok_or_else(|| format!("`{name}` also constrains the order of transactions; use a level without strong- or strong-session-"))
 }
 
-/// The number of operations between two updates of the progress, which also check for Ctrl-C.
-const PROGRESS_EVERY: u64 = 1 << 14;
-
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let anomaly = args.level.unwrap_or(&ANOMALIES[0]);
     args.check_flags(anomaly)?;
@@ -148,22 +145,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let output = HistoryOutput::new(&args.output, args.to)?;
     interrupt::listen()?;
     let mut progress = Progress::without_end(args.quiet);
-    let mut invoked = 0;
     let mut is_interrupted = false;
-    output.write(output.format, |writer| {
-        for event in synthesis.events() {
-            invoked += u64::from(event.kind == Kind::Invoke);
-            // Reading the clock takes longer than creating an event.
-            if event.kind == Kind::Invoke && invoked.is_multiple_of(PROGRESS_EVERY) {
-                progress.tick(&format!("{} of {}", grouped(invoked), grouped(args.ops)));
-                is_interrupted = interrupted();
-                if is_interrupted {
-                    break;
-                }
-            }
-            writer.write(&event)?;
-        }
-        Ok(())
+    let invoked = output.write_synthesis(synthesis, &mut |invoked| {
+        progress.tick(&format!("{} of {}", grouped(invoked), grouped(args.ops)));
+        is_interrupted = interrupted();
+        !is_interrupted
     })?;
     progress.finish();
     let operations = counted(invoked, "operation");

@@ -10,6 +10,7 @@ use super::EventSource;
 use super::Scope::{self, EveryRun, SomeRun};
 use super::text::unreported;
 use crate::run::coverage::Topic::{self, Faults, Leaders, Nodes, Operations};
+use crate::util::json::read_once;
 
 /// Declares an enum for each section, with a method for each column.
 macro_rules! table {
@@ -22,10 +23,12 @@ macro_rules! table {
     )*) => {$(
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(tag = "kind", rename_all = "kebab-case")]
+        #[serde(remote = "Self", tag = "kind", rename_all = "kebab-case")]
         pub enum $section {
             $($kind $({ $($(#[$attribute])* $field: $type),* })?,)*
         }
+
+        read_once!($section);
 
         #[expect(unused_variables, reason = "each column may use any field")]
         impl $section {

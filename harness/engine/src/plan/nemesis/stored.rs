@@ -10,6 +10,7 @@ use tribunal_histories::NodeId;
 use super::fault::{DiskLoss, Fault, MemberChange, PacketRates, ServerFault};
 use super::grudge::Grudge;
 use super::own_fault::{OwnFault, USER_PREFIX};
+use crate::util::json::read_once;
 
 /// The stored names of the variants and their fields. It does not compile if [`Fault`] has others.
 #[derive(Serialize, Deserialize)]
@@ -63,17 +64,7 @@ enum Stored {
     ServerEnd(ServerFault),
 }
 
-impl Serialize for Fault {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Stored::serialize(self, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Fault {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Stored::deserialize(deserializer)
-    }
-}
+read_once!(Fault, Stored::serialize, Stored::deserialize);
 
 /// The end of a fault of servers has its name in a field: `{"OwnOver":{"fault":"stop"}}`.
 mod in_field {

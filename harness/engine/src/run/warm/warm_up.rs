@@ -8,6 +8,7 @@ use super::load::Load;
 use super::rare_work::{RareWork, SAMPLE_EVERY};
 use super::{FAILOVER_MIN_US, FIRST_SERVICE_MAX_US, Sensors, WarmOptions, affordable_us};
 use crate::plan::ablation::Technique;
+use crate::plan::nemesis::FamilyKind::{Kill, Partition, Pause};
 use crate::plan::nemesis::{
     DiskLoss, FamilyKind, Fault, Grudge, MemberChange, Members, Nemesis, NemesisContext, Topology,
 };
@@ -198,10 +199,7 @@ impl WarmUp {
                 };
 
                 victim = leader;
-                let (fault, end) = self.outage(
-                    victim,
-                    &[FamilyKind::Partition, FamilyKind::Pause, FamilyKind::Kill],
-                )?;
+                let (fault, end) = self.outage(victim, &[Partition, Pause, Kill])?;
                 nemesis.schedule(vec![(began_us, fault)]);
                 (remedy, limit_us) = (Some(end), faults.longest_us.min(faults.end_us));
                 load.set_pace(gap_us, 1_000_000);
@@ -209,7 +207,7 @@ impl WarmUp {
                 load.backs_off = true;
             }
             Stage::Recover => {
-                let (kill, restart) = self.outage(victim, &[FamilyKind::Kill])?;
+                let (kill, restart) = self.outage(victim, &[Kill])?;
                 nemesis.schedule(vec![(began_us, kill), (began_us + DELAY_US, restart)]);
                 limit_us += 2 * self.options.start_us;
             }
@@ -233,10 +231,7 @@ impl WarmUp {
             }
             Stage::Lag => {
                 // Messages wait in the connections of a node that is only cut off, so it may catch up from those.
-                let (fault, end) = self.outage(
-                    victim,
-                    &[FamilyKind::Kill, FamilyKind::Partition, FamilyKind::Pause],
-                )?;
+                let (fault, end) = self.outage(victim, &[Kill, Partition, Pause])?;
                 nemesis.schedule(vec![(began_us, fault)]);
                 self.end_of_lag = Some(end);
                 load.rest(victim);
@@ -368,14 +363,14 @@ impl WarmUp {
         let nodes = || BTreeSet::from([node]);
         Some(
             match *families.iter().find(|it| faults.can_hit_one(**it))? {
-                FamilyKind::Kill => (
+                Kill => (
                     Fault::Kill {
                         nodes: nodes(),
                         loss: DiskLoss::Nothing,
                     },
                     Fault::Restart { nodes: nodes() },
                 ),
-                FamilyKind::Pause => (
+                Pause => (
                     Fault::Pause { nodes: nodes() },
                     Fault::Resume { nodes: nodes() },
                 ),

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::transactions::level::Precedence;
+use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
 use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
@@ -145,13 +146,7 @@ impl Recovery<'_> {
         for key in &comparison.keys {
             let answers = comparison.answers.remove(key).unwrap_or_default();
             if answers.is_empty() && may_lag {
-                self.cluster
-                    .run
-                    .evidence
-                    .omit(KEY_NOT_COMPARED.with(format!(
-                        "no replica answered the last read of key {key}, so its value may be lost: see the logs",
-                        key = shown(&key.to_string())
-                    )));
+                self.cluster.run.evidence.omit(key_not_compared(key));
             }
             self.cluster
                 .recovered
@@ -335,4 +330,11 @@ impl Recovery<'_> {
         }
         answers
     }
+}
+
+fn key_not_compared(key: &Value) -> Symptom {
+    let key = shown(&key.to_string());
+    KEY_NOT_COMPARED.with(format!(
+        "no replica answered the last read of key {key}, so its value may be lost: see the logs"
+    ))
 }
