@@ -3,9 +3,11 @@
 use std::fs;
 
 use serde_json::Value;
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::Place;
 
+#[slow]
 #[test]
 fn shards_add_up_to_one_long_run() {
     let place = Place::new();
@@ -123,6 +125,7 @@ fn the_plan_of_another_version_is_read_but_not_run() {
 
 #[cfg(target_os = "linux")]
 #[tribunal_test_needs::needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_changed_program_is_tested_again() {
     // Only the run shows that the program reads this file.

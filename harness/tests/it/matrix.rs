@@ -6,7 +6,8 @@
 //!
 //! | cell | meaning |
 //! |---|---|
-//! | `push` | runs on each push |
+//! | `push` | runs in `cargo test` |
+//! | `slow` | runs in `cargo test-slow`, and so on each push |
 //! | `night` | runs in `ci/nightly.sh` |
 //! | `fuse` | the same, and needs `/dev/fuse` |
 //! | `no` | the fault is not supported, so it must be refused |
@@ -36,7 +37,7 @@ table::matrix! {
     #[needs(python3)]
     maelstrom_real:     [no    no    no        night no    night  night     night no    no        ]
     #[needs(cc, ptrace)]
-    server_virtual:     [push  push  night     night no    night  push      night night push      ]
+    server_virtual:     [push  slow  night     night no    night  slow      night night slow      ]
     #[needs(cc)]
     server_real:        [night fuse  fuse      night no    night  night     night night fuse      ]
     #[needs(cc, ptrace)]
@@ -45,7 +46,7 @@ table::matrix! {
     #[ignore = "needs `ci/install.sh linters`; ci/nightly.sh runs it"]
     pytest:             [night night night     night no    night  night     night night night     ]
     #[needs(cc, ptrace)]
-    replay:             [night night push      night no    night  night     night night night     ]
+    replay:             [night night slow      night no    night  night     night night night     ]
     #[needs(cc, ptrace)]
     campaign:           [night night night     night no    night  night     night night night     ]
 }

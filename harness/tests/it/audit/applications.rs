@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -60,6 +60,7 @@ fn application() -> Place {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_checker_has_its_time_in_whole_and_in_shrunk_runs() {
     application().run_all(&format!(
@@ -71,6 +72,7 @@ fn a_checker_has_its_time_in_whole_and_in_shrunk_runs() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_checker_must_still_hold_when_its_time_is_up() {
     let place = application();
@@ -84,6 +86,7 @@ fn a_checker_must_still_hold_when_its_time_is_up() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_checker_must_stay_true_for_as_long_as_the_subject_says() {
     let place = application();
@@ -116,6 +119,7 @@ fn a_checker_must_stay_true_for_as_long_as_the_subject_says() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_late_result_can_be_accepted() {
     application().run_all(&format!(
@@ -135,6 +139,7 @@ fn a_checker_does_not_hold_because_answers_stop() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn other_checkers_see_every_round() {
     let place = application();
@@ -144,6 +149,7 @@ fn other_checkers_see_every_round() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_failing_script_is_reported_in_virtual_time() {
     for (script, code) in [

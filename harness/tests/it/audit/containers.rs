@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -58,6 +58,7 @@ services:
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn each_name_leads_to_the_service_that_the_file_means() {
     let file = "
@@ -78,6 +79,7 @@ networks:
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn the_run_begins_after_a_service_that_sets_it_up() {
     let file = "

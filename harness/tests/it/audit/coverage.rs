@@ -1,7 +1,7 @@
 //! Nothing counts as valid that was not tested. Clients see no errors in these subjects, and the reports must say what
 //! is missing.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::{audit, file};
 use crate::audit::maelstrom::{audit as audit_program, rust};
@@ -9,6 +9,7 @@ use crate::support::invocation::Place;
 use crate::support::says;
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_node_that_hangs_is_named_with_the_time_and_the_reason() {
     let flags = "--faults none --time-limit 5 --virtual-time --shrink off";
@@ -31,6 +32,7 @@ fn unreached() -> String {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
     let flags = "--faults none --time-limit 3";
@@ -46,6 +48,7 @@ fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn faults_for_leaders_need_somebody_who_knows_them() {
     let flags = "--faults pause:primaries --time-limit 3";

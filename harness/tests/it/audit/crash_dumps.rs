@@ -2,7 +2,7 @@
 //!
 //! At its first start, n2 stores the log `early`. All other starts store the log `healthy`, as a leader's repair would.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::audit;
 use crate::audit::protocol_events::store_with;
@@ -69,6 +69,7 @@ fn run(place: &Place, subject: &str) -> Ended {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn repaired_damage_is_found_shrunk_and_replayed() {
     let place = logs("raft", HEALTHY, DIVERGED);

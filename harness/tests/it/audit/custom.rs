@@ -1,6 +1,6 @@
 //! Faults, operations and checkers that users define in a subject's file.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::{audit, file};
 use crate::audit::protocol_events::store_with;
@@ -29,6 +29,7 @@ fn judged(answer: &str) -> Ended {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn the_worst_answer_of_all_checkers_counts() {
     judged(r#"{"valid": true}"#).with(0);
@@ -73,6 +74,7 @@ fn clients_do_what_the_users_program_says() {
 
 /// The same server is audited by a built-in workload.
 #[needs(python3)]
+#[slow]
 #[test]
 fn a_lock_is_had_by_one_client_at_a_time() {
     let place = Place::new();
@@ -92,6 +94,7 @@ fn a_lock_is_had_by_one_client_at_a_time() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn faults_of_the_file_are_drawn_like_others() {
     let place = Place::new();
@@ -116,6 +119,7 @@ fn faults_of_the_file_are_drawn_like_others() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn faults_come_when_the_file_wants_them() {
     let schedule = "\n[[schedule]]\nat = \"1s\"\nfault = \"kill\"\nof = \"n2\"\nfor = \"1s\"\n";
@@ -149,6 +153,7 @@ fn faults_come_when_the_file_wants_them() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_fault_beyond_the_time_limit_gets_a_warning() {
     let schedule = "\n[[schedule]]\nat = '1.5s'\nfault = 'kill'\nfor = '0.5s'\n";
@@ -191,6 +196,7 @@ fn what_is_wrong_with_them_is_said_with_its_line() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn the_timeout_of_a_fault_begins_after_a_pause() {
     for (sleep_s, code) in [(2, 0), (9, 2)] {

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::investigate::failures::kept;
 use crate::support::examples::example;
@@ -79,6 +79,7 @@ fn a_correct_store_passes_under_every_fault() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn all_faults_leave_out_the_optional_ones() {
     let flags = "--faults all --time-limit 4 --rate 20 --workload register,kv";
@@ -163,6 +164,7 @@ fn a_store_that_forgets_is_found_when_it_is_killed() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_node_that_answers_itself_is_found_without_faults() {
     fails("answers-itself", "", "--faults none");
@@ -179,6 +181,7 @@ fn a_cut_parts_nodes_that_speak_by_sockets_of_ipv6() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn what_says_nothing_of_the_store_is_not_judged() {
     let past = "listening port; give it {port.n1.client} instead of {listen.client}";
@@ -198,6 +201,7 @@ fn what_says_nothing_of_the_store_is_not_judged() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_client_may_take_longer_to_start_than_an_operation() {
     let place = Place::new();
@@ -223,6 +227,7 @@ const CANNOT_BEGIN: &str = r#"
     client ends: the client exited before its first reply (exit status: 4) …     panic: I have no idea"#;
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
     let assert_says = |file: &str, parts: &[&str]| {
@@ -243,6 +248,7 @@ fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_node_that_never_gets_healthy_is_shown_with_its_log() {
     let late = "did not pass its health check within 300 ms";
@@ -255,6 +261,7 @@ fn a_node_that_never_gets_healthy_is_shown_with_its_log() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_node_that_ends_by_itself_is_a_finding() {
     let flags = "--faults none --time-limit 3";
@@ -288,6 +295,7 @@ fn what_a_node_lost_comes_before_its_end() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_read_of_what_was_answered_fail_names_that_write() {
     let flags = "--faults none --time-limit 3";
@@ -314,6 +322,7 @@ fn each_node_is_started_once_a_run() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn nodes_may_start_in_order() {
     // The first node starts slowly, and the others end if it does not serve yet.
@@ -337,6 +346,7 @@ const LEADERS: &str = r#"
     echo 127.0.0.1:7001 → without naming a leader; it wrote `127.0.0.1:7001` … the leader's name (n1, n2, n3)"#;
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_program_that_does_not_say_who_leads_is_told() {
     for line in LEADERS.trim().lines() {

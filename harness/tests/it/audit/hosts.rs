@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command};
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::{apart, audit, audit_until_decided, subject};
 use crate::support::invocation::Place;
@@ -17,6 +17,7 @@ run = ["env", "MACHINE={host}"]
 "#;
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn nodes_are_started_killed_and_paused_by_a_prefix() {
     let place = Place::new();

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::volume::scaled;
 
 use crate::support::examples::example;
@@ -39,6 +39,7 @@ fn passes(workload: &str, program: &str, size: &str) {
     says(&ended.out, &["✓ VALID  ", "run twice: identical"]);
 }
 
+#[slow]
 #[test]
 fn correct_programs_in_rust_pass_for_every_workload() {
     let workloads = "echo unique-ids broadcast g-set g-counter pn-counter lin-kv kafka txn-list-append \
@@ -53,6 +54,7 @@ fn correct_programs_in_rust_pass_for_every_workload() {
 }
 
 #[needs(python3)]
+#[slow]
 #[test]
 fn correct_programs_in_python_pass_for_every_workload() {
     for (workload, program) in [
@@ -99,6 +101,7 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
         .says("✓ VALID  ");
 }
 
+#[slow]
 #[test]
 fn broken_programs_are_found_and_explained() {
     // The workload, the faults, the program, and a part of the explanation.
@@ -117,6 +120,7 @@ fn broken_programs_are_found_and_explained() {
     }
 }
 
+#[slow]
 #[test]
 fn a_node_that_stops_writing_after_its_restart_is_not_live() {
     fails(
@@ -127,6 +131,7 @@ fn a_node_that_stops_writing_after_its_restart_is_not_live() {
     );
 }
 
+#[slow]
 #[test]
 fn a_failure_is_shrunk_to_a_few_steps() {
     let place = Place::new();
@@ -155,6 +160,7 @@ fn breaks_the_protocol(flags: &str, program: &str, parts: &[&str]) {
     says(&ended.out, &["violates maelstrom-protocol"]);
 }
 
+#[slow]
 #[test]
 fn programs_that_break_the_protocol_are_told_so() {
     for line in MISBEHAVING.trim().lines() {
@@ -190,6 +196,7 @@ fn a_program_that_does_not_answer_init_in_real_time_is_told_to_flush() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_node_that_asks_a_stranger_again_and_again_floods() {
     let program = r#"
@@ -206,6 +213,7 @@ fn a_node_that_asks_a_stranger_again_and_again_floods() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_program_that_cannot_be_started_is_unavailable() {
     let place = Place::new();
@@ -266,6 +274,7 @@ fn standard_error_and_histories_are_kept() {
     says(&place.file("trace.jsonl"), &["start n1"]);
 }
 
+#[slow]
 #[test]
 fn availability_is_judged_where_it_is_asked_for() {
     let place = Place::new();

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::maelstrom::{audit, rust};
 use crate::support::invocation::{Ended, Place};
@@ -16,6 +16,7 @@ fn judged(flags: &str, program: &str) -> Ended {
     audit(&Place::new(), flags, &rust(program))
 }
 
+#[slow]
 #[test]
 fn what_the_protocol_allows_is_valid() {
     for (workload, program) in [
@@ -45,6 +46,7 @@ fn a_read_that_fails_says_nothing_of_the_key() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn programs_with_timers_run_in_virtual_time() {
     for (workload, program) in [
@@ -64,6 +66,7 @@ fn programs_with_timers_run_in_virtual_time() {
 }
 
 /// Messages of clients take no time. Otherwise, they would arrive after the copies that they should overtake.
+#[slow]
 #[test]
 fn a_copy_that_is_on_its_way_is_missed() {
     let flags = "--workload lin-kv --nemesis none --latency 100 --latency-dist constant --seeds 0..4 --shrink off";

@@ -1,6 +1,6 @@
 //! Protocol events from files, servers and Maelstrom programs. `ci/tests/events.py` audits whole implementations.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::{audit, audit_until_decided, file};
 use crate::support::invocation::Place;
@@ -97,6 +97,7 @@ pub(crate) fn store_with(command: &str, tables: &str) -> String {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_servers_output_is_checked_in_both_kinds_of_time() {
     let (place, store) = (logs(), store_with("cat {here}/{node}.log", ""));
@@ -111,6 +112,7 @@ fn a_servers_output_is_checked_in_both_kinds_of_time() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn patterns_name_the_leader_and_see_restarts() {
     let tables = r#"
@@ -154,6 +156,7 @@ fn patterns_name_the_leader_and_see_restarts() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_command_dumps_the_log_of_each_node() {
     let place = logs();
@@ -178,6 +181,7 @@ fn a_command_dumps_the_log_of_each_node() {
 }
 
 #[needs(python3)]
+#[slow]
 #[test]
 fn a_stepped_program_shrinks_to_the_events_that_conflict() {
     let program = r#"
@@ -203,6 +207,7 @@ for index, line in enumerate(sys.stdin):
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn an_audit_checks_each_group_of_its_patterns_and_dumps() {
     let tables = r"

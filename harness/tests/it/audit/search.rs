@@ -1,6 +1,6 @@
 //! Audits find the bugs that need a deep state or the faults of real operations, and tell hangs from slow recoveries.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::maelstrom::{audit as audit_program, rust};
 use crate::investigate::regressions::store_with;
@@ -47,6 +47,7 @@ fn audit(place: &Place, bug: &str, flags: &str) -> Ended {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn stops_and_upgrades_find_what_kills_do_not() {
     let under = |fault, bug| {
@@ -81,6 +82,7 @@ fn a_node_that_cannot_start_is_reported_once_with_its_log() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn clocks_jump_by_hours_unless_the_file_limits_that() {
     let flags = "--faults clock:bump --time-limit 60 --rate 5 --seed 0";
@@ -89,6 +91,7 @@ fn clocks_jump_by_hours_unless_the_file_limits_that() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_hang_is_a_finding_and_a_slow_recovery_is_not() {
     let place = restarted_store("");
@@ -104,6 +107,7 @@ fn a_hang_is_a_finding_and_a_slow_recovery_is_not() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn only_the_named_faults_may_need_an_operator() {
     let needing = |fault| {
@@ -129,6 +133,7 @@ fn a_long_warm_up_finds_a_bug_that_needs_a_long_log() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_failure_after_a_warm_up_repeats_by_its_seed() {
     let place = store_with("sys.exit('no index')");
@@ -148,6 +153,7 @@ fn a_failure_after_a_warm_up_repeats_by_its_seed() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn hints_name_the_whole_seed_of_a_warm_run() {
     let (place, seed) = (
@@ -171,6 +177,7 @@ fn large_values_find_a_bug_that_needs_them() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn large_values_go_only_to_a_server_that_takes_them() {
     let flags = "--faults none --time-limit 1 --runs 6 --without depth -v";
@@ -199,6 +206,7 @@ fn outages_outlast_a_timer_that_the_server_sets() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_stated_timer_is_outlasted_or_reported() {
     let place = store("faults.timers_ms = [150_000]");
@@ -210,6 +218,7 @@ fn a_stated_timer_is_outlasted_or_reported() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_search_names_what_it_has_not_tried() {
     let place = store("");

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Stdio;
 use std::time::Duration;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file;
 use crate::audit::maelstrom::{audit, rust};
@@ -48,6 +48,7 @@ fn uncertain_client() -> Place {
 const SHORT_AUDIT: &str = "audit subject.toml --virtual-time --faults none --clients 1 --time-limit 1 --rate 10 --shrink off";
 
 #[needs(ptrace, shell)]
+#[slow]
 #[test]
 fn a_reusable_client_keeps_its_process_and_its_log() {
     let place = uncertain_client();
@@ -62,6 +63,7 @@ fn a_reusable_client_keeps_its_process_and_its_log() {
 }
 
 #[needs(ptrace, shell)]
+#[slow]
 #[test]
 fn a_verbose_audit_says_where_the_cpu_went() {
     let out = uncertain_client().run(&format!("{SHORT_AUDIT} -v")).out;
@@ -73,6 +75,7 @@ fn a_verbose_audit_says_where_the_cpu_went() {
 }
 
 #[needs(ptrace, shell)]
+#[slow]
 #[test]
 fn a_counted_search_stops_at_its_first_failure() {
     let place = uncertain_client();
@@ -93,6 +96,7 @@ fn a_counted_search_stops_at_its_first_failure() {
 }
 
 #[needs(ptrace, etcd)]
+#[slow]
 #[test]
 fn a_stale_read_of_etcd_is_found_and_replays() {
     let place = Place::new();
@@ -142,6 +146,7 @@ fn store_under(place: &Place, mistake: &str, fault: &str) -> Ended {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_server_that_forgets_is_found_and_replays() {
     let place = Place::new();
@@ -189,6 +194,7 @@ fn a_server_that_forgets_is_found_and_replays() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_pass_names_the_kinds_of_faults_that_no_run_had() {
     let place = Place::with("subject.toml", file::file("", ""));
@@ -203,6 +209,7 @@ fn a_pass_names_the_kinds_of_faults_that_no_run_had() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn runs_that_are_too_short_for_their_faults_lead_to_longer_ones() {
     let place = Place::with("subject.toml", file::file("", ""));
@@ -213,6 +220,7 @@ fn runs_that_are_too_short_for_their_faults_lead_to_longer_ones() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_power_failure_takes_back_what_was_not_synced() {
     let place = Place::new();
@@ -239,6 +247,7 @@ fn a_power_failure_takes_back_what_was_not_synced() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn nodes_with_addresses_of_their_own_replay() {
     let place = Place::new();
@@ -289,6 +298,7 @@ fn nothing_is_left_of_an_audit_that_was_killed() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn nobody_goes_past_a_cut() {
     let place = Place::new();

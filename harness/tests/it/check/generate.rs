@@ -6,6 +6,7 @@ use tribunal_checkers::transactions::level::{Isolation, LEVELS};
 use tribunal_checkers::{Answer, CheckRequest, check_history};
 use tribunal_histories::format::load;
 use tribunal_histories::{BuildOptions, EventRecord, Format, synthetic};
+use tribunal_test_needs::slow;
 use tribunal_test_support::volume::stride;
 
 use crate::support::invocation::{Ended, Place};
@@ -16,6 +17,7 @@ fn events(path: &Path) -> Vec<EventRecord> {
     loaded.history.records().collect()
 }
 
+#[slow]
 #[test]
 fn histories_of_every_model_are_judged_as_they_were_made() {
     let place = Place::new();
@@ -52,6 +54,7 @@ fn only_optional_methods_can_be_skipped() {
     }
 }
 
+#[slow]
 #[test]
 fn transactions_hold_the_level_that_was_asked_for_and_break_the_next() {
     let place = Place::new();

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::browser::shown;
 use crate::support::invocation::Place;
@@ -30,6 +30,7 @@ fn count(text: &str, part: &str) -> usize {
 }
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
     let (place, page) = with_page("late", 100_000);
@@ -53,6 +54,7 @@ fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
 
 /// In a history that is too long to be drawn, every operation can be reached by clicking or searching.
 #[needs(chromium)]
+#[slow]
 #[test]
 fn all_of_a_long_history_is_reached() {
     let (place, page) = with_page("late", 50_000);
@@ -90,6 +92,7 @@ fn a_valid_history_has_its_order_drawn_through_every_operation() {
 
 /// In the report of a failing run, what is wrong comes first. Steps and operations are linked to each other.
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_report_leads_from_operations_to_steps_and_back() {
     let place = Place::new();

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use tribunal_histories::random::Random;
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::Place;
 
@@ -46,6 +47,7 @@ fn with_random_fields(seed: u64, has_stale_read: bool) -> String {
     }))
 }
 
+#[slow]
 #[test]
 fn the_names_of_unused_fields_decide_no_verdict() {
     for seed in 0..20 {

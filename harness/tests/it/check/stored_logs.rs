@@ -1,6 +1,7 @@
 //! `tribunal check` on logs as teams have them: with prefixes, patterns, several groups, or as etcd's trace.
 
 use serde_json::{Value, json};
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::Place;
 
@@ -167,6 +168,7 @@ fn containers_count_as_the_acceptors_that_they_are_named_after() {
     Place::with("all.log", &all).run_all("1 check -m paxos all.log => violates shows-safe-at");
 }
 
+#[slow]
 #[test]
 fn a_node_is_compared_with_a_long_log_before_it() {
     let apply = lines("n1-1 | ", "apply index=# value=a");

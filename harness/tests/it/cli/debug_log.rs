@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -70,6 +70,7 @@ fn a_misspelt_filter_is_a_usage_error() {
 
 #[cfg(target_os = "linux")]
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn the_log_changes_neither_cold_nor_warm_runs_nor_their_replays() {
     let place = crate::passes::store("");
@@ -91,6 +92,7 @@ fn the_log_changes_neither_cold_nor_warm_runs_nor_their_replays() {
 }
 
 #[cfg(madsim)]
+#[slow]
 #[test]
 fn a_rust_test_reads_the_variable() {
     let mut test = Command::new(std::env::current_exe().unwrap());

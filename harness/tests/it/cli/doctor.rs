@@ -3,8 +3,11 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
+use tribunal_test_needs::slow;
+
 use crate::support::invocation::{Ended, Place};
 
+#[slow]
 #[test]
 fn a_sound_tool_on_a_sound_machine_passes() {
     let place = Place::new();
@@ -18,6 +21,7 @@ fn a_sound_tool_on_a_sound_machine_passes() {
     assert_eq!(left, 0, "the doctor leaves nothing behind");
 }
 
+#[slow]
 #[test]
 fn a_run_directory_that_cannot_be_written_is_named() {
     let ended = Place::with("file", "")
@@ -35,6 +39,7 @@ shift
 exec /usr/bin/unshare $options -- setpriv --bounding-set=-all --inh-caps=-all -- "$@"
 "#;
 
+#[slow]
 #[test]
 fn a_namespace_without_powers_is_none() {
     let place = Place::with("unshare", POWERLESS);
@@ -49,6 +54,7 @@ fn a_namespace_without_powers_is_none() {
     ended.says("disk faults: no, ");
 }
 
+#[slow]
 #[test]
 fn virtual_time_is_not_ticked_off_if_its_probe_fails() {
     let place = Place::new();

@@ -1,6 +1,6 @@
 //! `tribunal init`. `ci/tests/python.sh` and `ci/tests/scaffolds.sh` run the projects that it writes.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -45,6 +45,7 @@ fn nothing_is_overwritten() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn the_queue_loses_an_order_only_with_its_bug() {
     let audit =

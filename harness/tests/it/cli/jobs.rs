@@ -2,7 +2,7 @@
 
 use regex_lite::Regex;
 use serde_json::Value;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::{file, maelstrom};
 use crate::support::invocation::{Ended, Place};
@@ -39,6 +39,7 @@ fn assert_same_json(place: &Place, arguments: &str) -> usize {
     one.iter().filter(is_failing).count()
 }
 
+#[slow]
 #[test]
 fn a_simulation_gives_the_same_json() {
     let failing = |flags| {
@@ -65,6 +66,7 @@ fn only_the_runs_that_count_are_exported() {
     assert_eq!(place.json("run.json")["runs"], exported);
 }
 
+#[slow]
 #[test]
 fn an_audit_of_a_maelstrom_program_gives_the_same_json() {
     let audit = format!(
@@ -75,6 +77,7 @@ fn an_audit_of_a_maelstrom_program_gives_the_same_json() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_audit_of_a_server_gives_the_same_json() {
     let subject = file::file("forgets", "") + &schedule("kill", "", &[300, 600], 100);

@@ -7,7 +7,9 @@ mod node;
 use node::{Mistake, Raft, Timer};
 use tribunal::prelude::*;
 use tribunal::testing::{Grain, Topic};
+use tribunal_test_needs::slow;
 
+#[slow]
 #[test]
 fn classic_mistakes_are_found_without_bounds() {
     for (mistake, parts) in [
@@ -29,6 +31,7 @@ fn classic_mistakes_are_found_without_bounds() {
     }
 }
 
+#[slow]
 #[test]
 fn a_pass_needs_two_writers_and_a_second_leader() {
     let text = explore::<Raft>().states(12_000).run().unwrap().to_string();

@@ -1,5 +1,7 @@
 //! The claims of `tribunal explore` on built-in protocols: its properties, bounds and coverage.
 
+use tribunal_test_needs::slow;
+
 use crate::support::invocation::Place;
 
 #[test]
@@ -70,6 +72,7 @@ fn crashes_are_tested_only_if_another_leader_has_served_a_client_after_one() {
     assert_eq!(coverage(&format!("{search} 2")), "ssueuuu");
 }
 
+#[slow]
 #[test]
 fn a_counterexample_has_no_needless_step() {
     for bug in ["raft --bugs RF1", "zab --bugs no-truncation"] {
@@ -151,6 +154,7 @@ fn a_condition_gets_its_shortest_trace() {
     ));
 }
 
+#[slow]
 #[test]
 fn broken_exchanges_follow_the_whole_ones_and_never_hold_up_a_pass() {
     let search = format!("{ONE_TERM} --timeouts election=2,0 --grain exchanges");
@@ -172,6 +176,7 @@ fn a_bound_without_an_effect_is_refused() {
     Place::new().run_all(&format!("64 {ONE_TERM} --breaks 1 => --grain exchanges"));
 }
 
+#[slow]
 #[test]
 fn a_fault_is_added_to_a_recommended_search() {
     Place::new().run_all(

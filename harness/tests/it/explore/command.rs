@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::thread;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::reports::serve::get;
 use crate::support::browser::shown;
@@ -29,6 +29,7 @@ fn a_search_in_which_nobody_was_answered_is_no_pass() {
 }
 
 /// With `--checkpoint`, only the default search runs.
+#[slow]
 #[test]
 fn a_default_search_finds_the_classic_bugs_of_its_headline() {
     let classics = [
@@ -98,6 +99,7 @@ fn fair_cycles_are_found_and_replayed() {
     }
 }
 
+#[slow]
 #[test]
 fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
     let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --breaks 0 --client 'write x 1' --crashes 1 \
@@ -110,6 +112,7 @@ fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
 
 /// n3 promises two epochs that nobody hears of. The others answer clients without it, so only a read of n3's own state
 /// shows that it never follows them.
+#[slow]
 #[test]
 fn a_node_that_never_joins_is_a_fair_cycle() {
     let search = "explore zab --begin 'cut n3 → n1 n2' --begin 'fire n3 decide' --begin 'fire n1 decide' --begin 'crash n3' \
@@ -122,6 +125,7 @@ fn a_node_that_never_joins_is_a_fair_cycle() {
 }
 
 /// n2 has the newest history, and could time out whenever the others have just elected n1.
+#[slow]
 #[test]
 fn a_single_leader_is_not_interrupted_forever() {
     Place::new().run_all(
@@ -159,6 +163,7 @@ fn a_checkpoint_is_resumed_only_by_its_own_search() {
 /// Linux runs an executable with further bytes at its end, which makes a second build.
 #[cfg(target_os = "linux")]
 #[needs(shell)]
+#[slow]
 #[test]
 fn checkpoints_and_shards_are_tied_to_the_content_of_the_executable() {
     use std::process::Command;
@@ -326,6 +331,7 @@ fn a_violation_is_linked() {
 
 /// stateright's explorer shows each state in a form that people can read.
 #[needs(chromium)]
+#[slow]
 #[test]
 fn states_are_served_for_people() {
     let (mut explorer, address, _lines) = explorer("raft");

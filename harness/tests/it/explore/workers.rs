@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::{fs, thread};
 
 use serde_json::Value;
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::{Ended, Place};
 
@@ -36,6 +37,7 @@ fn result(ended: Ended, code: i32) -> Value {
     ended.with(code).json().pop().unwrap()
 }
 
+#[slow]
 #[test]
 fn workers_resume_from_their_last_common_level_and_count_like_one_process() {
     let place = Place::new();

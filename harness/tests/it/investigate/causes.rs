@@ -1,6 +1,6 @@
 //! A report shows the cause of its failure, and nothing else.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -25,6 +25,7 @@ const LONG_FORK: &str = "
 ";
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn no_fault_is_kept_only_to_make_another_last() {
     let place = Place::new();
@@ -76,6 +77,7 @@ operation.write.request = ["PUT", "/{key}/{value}"]
 "#;
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_power_failure_is_weakened_if_a_kill_is_enough() {
     let place = Place::with("store.py", FORGETFUL);
@@ -89,6 +91,7 @@ fn a_power_failure_is_weakened_if_a_kill_is_enough() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn neither_refused_reads_nor_a_longer_timeout_pass_as_a_fix() {
     let place = Place::new();
@@ -130,6 +133,7 @@ fn neither_refused_reads_nor_a_longer_timeout_pass_as_a_fix() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_follower_of_a_maelstrom_program_must_catch_up() {
     let place = Place::new();

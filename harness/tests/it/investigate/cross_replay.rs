@@ -44,6 +44,7 @@ mod under_madsim {
         }
     }
 
+    #[tribunal_test_needs::slow]
     #[test]
     fn runs_of_every_protocol_are_the_same_under_madsim() {
         for protocol in PROTOCOLS {

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::Value as Json;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::on_two_threads;
 
 use crate::support::invocation::Place;
@@ -42,6 +42,7 @@ fn found_replayed_and_small(bug: &str, violated: &[&str]) {
     says(&place.run(&again).with(1).out, &[&digest]);
 }
 
+#[slow]
 #[test]
 fn planted_bugs_are_found_replayed_and_made_small() {
     let bugs: [(&str, &[&str]); 4] = [

@@ -1,6 +1,6 @@
 //! Kept and accepted failures. `ci/tests/samples.py` runs the whole loop of `docs/guides/regressions.md`.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::search::store;
 use crate::support::invocation::Place;
@@ -17,6 +17,7 @@ pub(crate) fn store_with(line: &str) -> Place {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn different_exits_are_different_failures() {
     let place = store_with(
@@ -49,6 +50,7 @@ fn different_exits_are_different_failures() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn violations_by_different_events_are_different_failures() {
     let place = store("node.environment.SEED = '{seed}'");
@@ -133,6 +135,7 @@ fn a_fix_does_not_pass_if_a_node_answers_no_request() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_fix_does_not_pass_if_it_moves_the_data_out_of_reach() {
     let place = store("node.environment.OUTSIDE = '{data}.outside'");
@@ -158,6 +161,7 @@ fn a_fix_does_not_pass_if_it_moves_the_data_out_of_reach() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_kept_failure_with_an_old_fingerprint_still_fails() {
     let place = store_with("sys.exit('no index')");
@@ -172,6 +176,7 @@ fn a_kept_failure_with_an_old_fingerprint_still_fails() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_unshrunk_failure_is_also_run_from_its_seed() {
     let place = store_with("sys.exit('no index')");
@@ -195,6 +200,7 @@ fn an_unshrunk_failure_is_also_run_from_its_seed() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_refused_call_that_a_node_has_survived_does_not_excuse_its_crash() {
     // Call 425 is io_uring_setup.

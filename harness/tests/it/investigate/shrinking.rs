@@ -12,6 +12,7 @@ use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::runner;
 use tribunal_simulator::runtime::sim::RunObserver;
 use tribunal_simulator::shrink::shrink;
+use tribunal_test_needs::slow;
 use tribunal_test_support::on_two_threads;
 
 use crate::support::invocation::Place;
@@ -74,6 +75,7 @@ fn shrinks_fairly(protocol: &str, id: &str, properties: bool) {
     assert_ne!(after, Answer::Invalid, "{id}: a correct cluster fails too");
 }
 
+#[slow]
 #[test]
 fn a_correct_cluster_agrees_where_gossip_with_a_bug_does_not() {
     for bug in ["GD1", "GD6", "GD13"] {
@@ -88,6 +90,7 @@ fn a_correct_cluster_delivers_what_one_with_a_bug_loses() {
 
 /// Checks both the clients' histories and the properties of nodes. The bugs are about leaders that are deposed or
 /// ignored, and about forgotten votes.
+#[slow]
 #[test]
 fn a_correct_cluster_does_nothing_wrong_in_the_same_steps() {
     let failures = [

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file;
 use crate::support::invocation::Place;
@@ -32,6 +32,7 @@ fn assert_shrinks_the_recorded_run(place: &Place) {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_run_outlives_its_folder_and_its_profile() {
     let ci = recorded();
@@ -46,6 +47,7 @@ fn a_run_outlives_its_folder_and_its_profile() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn shrinking_continues_from_the_shrunk_run() {
     let place = recorded();
@@ -64,6 +66,7 @@ fn shrinking_continues_from_the_shrunk_run() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_world_with_a_command_line_still_replays_and_shrinks() {
     let place = recorded();
@@ -84,6 +87,7 @@ fn a_world_with_a_command_line_still_replays_and_shrinks() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn each_workload_keeps_its_own_run_of_a_seed() {
     let place = recorded();
@@ -115,6 +119,7 @@ fn a_kept_violation_is_not_called_fixed_while_its_property_is_off() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn the_original_run_can_be_read_after_a_fix() {
     let place = Place::new();

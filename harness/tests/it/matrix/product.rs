@@ -12,7 +12,7 @@ mod project;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use self::Limit::{Impossible, MayBeUnknown, MayEndEarly, NeedsFuse, NeedsPytest};
 use self::project::Project;
@@ -216,13 +216,14 @@ fn assert_all_hold(cells: impl Iterator<Item = Cell>) {
     assert!(count > 0, "no cell has that name");
     assert!(
         failed.is_empty(),
-        "to repeat one of these cells, set MATRIX_CELLS for `product::sample`: {failed:?}"
+        "to repeat one of these cells, set MATRIX_CELLS for `slow_test_sample`: {failed:?}"
     );
 }
 
 /// Runs every fifth cell on a diagonal of the table. `MATRIX_CELLS` is the number of another diagonal, or
 /// `FEATURE/MISTAKE`, where an empty name stands for all.
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn sample() {
     let choice = std::env::var("MATRIX_CELLS").unwrap_or("0".to_owned());

@@ -12,7 +12,7 @@ macro_rules! matrix {
         #[allow(unused_attributes, unused_imports, reason = "a cell has no, one or several reasons to be ignored")]
         mod $way {
             $(mod $fault {
-                use tribunal_test_needs::needs;
+                use tribunal_test_needs::{needs, slow};
 
                 use crate::matrix::{cell::Cell, subjects, table::matrix};
 
@@ -33,6 +33,9 @@ macro_rules! matrix {
         fn on_push() {
             $cell.iter().for_each(Cell::assert_effective);
         }
+    };
+    (@slow [$($attributes:tt)*] $cell:expr) => {
+        matrix!(@push [$($attributes)* #[slow]] $cell);
     };
     (@night [$($attributes:tt)*] $cell:expr) => {
         $($attributes)*

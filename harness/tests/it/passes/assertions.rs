@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{audits, store};
 use crate::support::invocation::Place;
@@ -44,6 +44,7 @@ fn failed_assertions_arrive(time: &str) {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_failed_assertion_arrives_in_virtual_time() {
     failed_assertions_arrive("--virtual-time");
@@ -56,6 +57,7 @@ fn a_failed_assertion_arrives_in_real_time() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_slow_setup_is_not_a_bug() {
     let place = Place::with("setup.yaml", include_str!("setup.yaml"));

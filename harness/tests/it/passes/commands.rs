@@ -1,6 +1,6 @@
 //! The commands around an audit accept what a user would try, and name the real cause if they cannot help.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::store;
 use crate::support::invocation::Place;
@@ -9,6 +9,7 @@ const AUDIT: &str =
     "audit store.toml --virtual-time --time-limit 1 --clients 2 --keys 8 --shrink off";
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_failure_of_a_replay_with_other_parameters_is_kept() {
     let place = store("");

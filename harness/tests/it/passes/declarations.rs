@@ -1,7 +1,7 @@
 //! What a workload declares about an operation decides runs and verdicts. The operation's name does not.
 
 use serde_json::{Value, json};
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -66,6 +66,7 @@ fn audit_renamed([read, update]: [&str; 2], is_broken: bool) -> (Option<i32>, Ve
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn renaming_declared_operations_changes_neither_the_run_nor_the_verdict() {
     for (is_broken, code) in [(false, 0), (true, 1)] {
@@ -98,6 +99,7 @@ fn a_failed_final_operation_prevents_a_pass() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_run_is_held_to_the_declarations() {
     let audit = format!("{AUDIT} --seed 0");

@@ -2,13 +2,14 @@
 
 use std::fs;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::world::store_after;
 use super::{POWER, audits, loses_power_in_real_time, power_failures, store};
 use crate::support::invocation::Place;
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_large_mapping_loses_what_was_not_synced() {
     audits(
@@ -20,6 +21,7 @@ fn a_large_mapping_loses_what_was_not_synced() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn msync_covers_only_its_range() {
     audits(
@@ -31,6 +33,7 @@ fn msync_covers_only_its_range() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_durable_write_covers_only_itself() {
     audits(
@@ -43,6 +46,7 @@ fn a_durable_write_covers_only_itself() {
 }
 
 #[needs(cc, fuse, namespaces)]
+#[slow]
 #[test]
 fn a_durable_write_covers_only_itself_in_real_time() {
     loses_power_in_real_time(
@@ -53,6 +57,7 @@ fn a_durable_write_covers_only_itself_in_real_time() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn asynchronous_requests_count_one_by_one() {
     audits(
@@ -65,6 +70,7 @@ fn asynchronous_requests_count_one_by_one() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn data_outside_the_disk_is_untested() {
     audits(&store(&power_failures()), POWER, "2 --set how=pwrite --set path=/tmp/outside.db => no node wrote to its folder
@@ -73,6 +79,7 @@ fn data_outside_the_disk_is_untested() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_shared_volume_loses_the_writes_of_the_node_that_lost_power() {
     let place = store("");
@@ -90,6 +97,7 @@ fn a_shared_volume_loses_the_writes_of_the_node_that_lost_power() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_node_runs_on_when_its_disk_has_space_again() {
     let place = store("[[schedule]]\nat = '300ms'\nfault = 'full-disk'\nof = 'n1'\nfor = '500ms'");
@@ -113,6 +121,7 @@ fn a_sync_error_needs_a_sync() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_optional_fault_can_be_added_to_all() {
     audits(
@@ -128,6 +137,7 @@ fn an_optional_fault_can_be_added_to_all() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_earlier_schedule_keeps_its_power_failures() {
     audits(
@@ -152,6 +162,7 @@ fn data_outside_the_disk_is_named_in_real_time() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn only_some_runs_test_the_installation() {
     let place = store_after(
@@ -184,6 +195,7 @@ fn only_some_runs_test_the_installation() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_corruption_names_its_damage_or_does_not_count() {
     audits(
@@ -203,6 +215,7 @@ fn readers(script: &str, tail: &str) -> Place {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn lasting_damage_stays_within_a_minority() {
     let place = readers("echo more >>log", "");
@@ -222,6 +235,7 @@ fn lasting_damage_stays_within_a_minority() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn a_node_may_refuse_to_run_with_lasting_damage() {
     let round = "[[schedule]]\nat = '0.3s'\nfault = 'corruption:truncate'\nof = 'n2'\nfor = '0.3s'";
@@ -253,6 +267,7 @@ fn a_corruption_replaces_an_earlier_one() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn a_flipped_bit_stays_if_its_node_serves() {
     let tail = "[output]\nnever.lasting = 'still damaged'\n\
@@ -266,6 +281,7 @@ fn a_flipped_bit_stays_if_its_node_serves() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn plain_corruption_only_inverts_sectors_of_a_node_without_replicas() {
     let place = readers("grep -qax complete log || exit 1", "");
@@ -306,6 +322,7 @@ for request in map(json.loads, sys.stdin):
 "#;
 
 #[needs(python3, shell, ptrace)]
+#[slow]
 #[test]
 fn a_repair_does_not_bring_back_dropped_elements() {
     for kind in ["sector", "bit-flip"] {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::audits;
 use crate::support::invocation::{Ended, Place};
@@ -18,6 +18,7 @@ pub(super) fn place() -> Place {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_idle_minute_takes_few_calls_of_the_auditor() {
     let calls = |settle_ms: u32| {
@@ -38,6 +39,7 @@ fn an_idle_minute_takes_few_calls_of_the_auditor() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn the_final_shutdown_is_judged() {
     audits(
@@ -70,6 +72,7 @@ fn a_crash_below_a_script_is_seen_in_real_time() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_graceful_stop_must_not_crash() {
     audits(
@@ -82,6 +85,7 @@ fn a_graceful_stop_must_not_crash() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_stop_that_ends_in_a_kill_is_not_graceful() {
     let place = place();
@@ -108,6 +112,7 @@ fn a_stop_that_ends_in_a_kill_is_not_graceful() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_full_disk_excuses_only_a_deliberate_exit() {
     let place = place();
@@ -124,6 +129,7 @@ fn a_full_disk_excuses_only_a_deliberate_exit() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_restart_policy_excuses_only_a_deliberate_exit() {
     let place = place();
@@ -138,6 +144,7 @@ fn a_restart_policy_excuses_only_a_deliberate_exit() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_client_may_exit_but_not_crash() {
     audits(
@@ -149,6 +156,7 @@ fn a_client_may_exit_but_not_crash() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_crash_during_the_setup_is_a_finding() {
     let place = place();
@@ -184,6 +192,7 @@ fn accepting_leaves_others(accepted: &str, more: &[(&str, &str, &str)]) {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_accepted_line_hides_no_other_violation() {
     accepting_leaves_others(
@@ -197,12 +206,14 @@ fn an_accepted_line_hides_no_other_violation() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_accepted_assertion_hides_no_other() {
     accepting_leaves_others("fail one", &[("fail two", ":", "violates assertion: two")]);
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_parent_that_survives_a_crash_does_not_hide_it() {
     let place = place();
@@ -221,6 +232,7 @@ fn a_parent_that_survives_a_crash_does_not_hide_it() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_accepted_crash_excuses_only_its_group() {
     let place = place();
@@ -259,6 +271,7 @@ fn an_accepted_crash_excuses_only_its_group() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_accepted_crash_in_the_shutdown_hides_no_crash_of_a_child() {
     let place = place();
@@ -277,6 +290,7 @@ fn an_accepted_crash_in_the_shutdown_hides_no_crash_of_a_child() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_script_does_not_hide_the_crash_of_a_client() {
     let place = place();
@@ -290,6 +304,7 @@ fn a_script_does_not_hide_the_crash_of_a_client() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_restart_policy_is_not_advised_after_a_panic() {
     for (line, is_advised) in [("no broker", true), ("12:00 PANIC: bad page", false)] {

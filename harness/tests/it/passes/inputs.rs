@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::audits;
 use crate::support::invocation::Place;
@@ -37,6 +37,7 @@ fn program(name: &str, text: &str) -> Place {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn every_group_is_dumped() {
     let subject = r#"
@@ -130,6 +131,7 @@ fn errors_are_reported_as_json() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_result_of_the_wrong_shape_is_the_servers_fault_once_it_has_returned_data() {
     audits(
@@ -141,6 +143,7 @@ fn a_result_of_the_wrong_shape_is_the_servers_fault_once_it_has_returned_data() 
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_path_that_never_selects_anything_is_not_a_hang() {
     let file = format!("{REGISTER}operation.read.result = 'headers.typo'");

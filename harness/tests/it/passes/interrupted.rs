@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::store;
 use crate::support::invocation::{Ended, Place, send_signal};
@@ -55,6 +55,7 @@ fn interrupted_after(place: &Place, flags: &str, text: &str, count: usize) -> En
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_interrupted_world_shows_its_violation() {
     // Without `--virtual-time`, the first run is made before the sweep.
@@ -62,6 +63,7 @@ fn an_interrupted_world_shows_its_violation() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_interrupted_world_is_not_blamed_for_missing_final_reads() {
     let place = store(

@@ -1,6 +1,6 @@
 //! The promises of job queues and locks in `[output]`, and restart policies.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::audits;
 use crate::support::invocation::Place;
@@ -22,6 +22,7 @@ fn fault(kind: &str, group: &str, at: &str, length: &str) -> String {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn each_order_is_processed_exactly_once() {
     audits(
@@ -34,6 +35,7 @@ fn each_order_is_processed_exactly_once() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn one_accepted_loss_excuses_no_stuck_worker() {
     let audit = format!("audit {AUDIT} --time-limit 2 --clients 1 --shrink off --nearby-runs 1");
@@ -46,6 +48,7 @@ fn one_accepted_loss_excuses_no_stuck_worker() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn the_self_test_knows_the_properties() {
     let place = Place::with("jobs.toml", JOBS);
@@ -62,6 +65,7 @@ fn the_self_test_knows_the_properties() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_hold_ends_with_a_kill_but_not_with_a_pause() {
     let place = Place::with("lock.toml", LOCK);
@@ -89,6 +93,7 @@ fn a_hold_ends_with_a_kill_but_not_with_a_pause() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_policy_restarts_a_worker_but_not_for_ever() {
     let subject = JOBS
@@ -106,6 +111,7 @@ fn a_policy_restarts_a_worker_but_not_for_ever() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_limit_on_restarts_applies_during_the_workload() {
     let subject = JOBS
@@ -141,6 +147,7 @@ fn a_scheduled_fault_that_misses_says_why() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn later_output_proves_an_overlap_except_in_a_graceful_stop() {
     let subject = r#"

@@ -1,6 +1,6 @@
 //! A search follows values to the disk, and retries updates, of a store that has its folder at any path.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::compiled;
 use crate::support::invocation::Place;
@@ -15,6 +15,7 @@ fn journal(subject: &str) -> Place {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_crash_is_aimed_at_the_call_that_drops_a_value() {
     let place = journal(&SUBJECT.replace("retry = true", ""));
@@ -32,6 +33,7 @@ fn a_crash_is_aimed_at_the_call_that_drops_a_value() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_retry_must_not_take_effect_again() {
     let place = journal(SUBJECT);
@@ -43,6 +45,7 @@ fn a_retry_must_not_take_effect_again() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_node_can_have_its_folder_at_a_fixed_path() {
     let fixed = r#""/var/lib/journal/data"]
@@ -56,6 +59,7 @@ fn a_node_can_have_its_folder_at_a_fixed_path() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_restart_has_its_own_arguments() {
     let place = journal(&SUBJECT.replace(r#"["again"]"#, "[]"));

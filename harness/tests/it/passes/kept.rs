@@ -1,6 +1,6 @@
 //! A kept failure always runs, and an accepted one excuses only itself.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::store;
 use crate::support::invocation::Place;
@@ -41,6 +41,7 @@ fn schedule(place: &Place, faults: &[(&str, &str)]) {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_accepted_failure_excuses_the_same_fault_of_the_same_group_and_no_larger_damage() {
     let place = ledger();
@@ -78,6 +79,7 @@ fn an_accepted_failure_excuses_the_same_fault_of_the_same_group_and_no_larger_da
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_kept_failure_follows_a_new_name_a_new_service_and_other_clients() {
     let place = ledger();
@@ -100,6 +102,7 @@ fn a_kept_failure_follows_a_new_name_a_new_service_and_other_clients() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn keeping_a_failure_says_if_its_entry_does_not_fail() {
     let place = ledger();
@@ -112,6 +115,7 @@ fn keeping_a_failure_says_if_its_entry_does_not_fail() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_replay_with_new_files_beside_the_program_has_a_verdict_and_a_timeline() {
     let place = ledger();
@@ -136,6 +140,7 @@ fn store_with_entry(more: &str, lines: &str) -> Place {
 }
 
 #[needs(cc)]
+#[slow]
 #[test]
 fn a_run_in_real_time_must_have_had_the_accepted_faults() {
     let kills = crate::support::schedule("kill", "", &[400, 900], 100);
@@ -154,6 +159,7 @@ fn a_run_in_real_time_must_have_had_the_accepted_faults() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn nearby_runs_do_not_stand_in_for_an_exact_run_without_a_verdict() {
     let checker = r#"
@@ -178,6 +184,7 @@ at 0.5 call [0,"read","x",null]"#;
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_kept_write_follows_the_leader_to_another_node() {
     let server = "import socket, sys
@@ -206,6 +213,7 @@ at 0.1 call [0,"write","x",1]"#;
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_kept_failure_waits_for_a_slow_start() {
     let server = "import socket, sys, time
@@ -245,6 +253,7 @@ at 0.2 call [0,"read","x",null]"#;
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_search_does_not_repeat_a_warm_up_that_ends_its_run() {
     let place = store("");

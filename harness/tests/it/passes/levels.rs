@@ -1,6 +1,6 @@
 //! Allowing or accepting stale reads excuses nothing else.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -22,6 +22,7 @@ fn store(first_line: &str) -> Place {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn replicas_must_converge_if_reads_may_be_stale() {
     store("level = 'stale-reads'").run_all(
@@ -35,6 +36,7 @@ fn replicas_must_converge_if_reads_may_be_stale() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_accepted_stale_read_hides_neither_a_loss_nor_a_hang() {
     store("").run_all(
@@ -46,6 +48,7 @@ fn an_accepted_stale_read_hides_neither_a_loss_nor_a_hang() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn refusing_all_updates_fixes_nothing() {
     store("").run_all(
@@ -56,6 +59,7 @@ fn refusing_all_updates_fixes_nothing() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_invalid_run_does_not_wait_for_a_node_that_hangs() {
     let place = store("");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use procfs::process::Process;
 use rustix::process::Signal;
 use tribunal_engine::util::machine::Cgroup;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{audits, compiled, endings};
 use crate::support::invocation::{Ended, Place, send_signal};
@@ -121,6 +121,7 @@ fn victim_below(ancestor: u32) -> Option<u32> {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the kill comes in real time")]
 fn only_a_kill_from_outside_is_excused_in_virtual_time() {

@@ -1,6 +1,6 @@
 //! Changes of members, limits on the nodes that are down, and the operator's restart.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::compiled;
 use crate::support::invocation::Place;
@@ -53,6 +53,7 @@ fn only_real_changes_count() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn another_run_does_not_make_up_for_refused_changes() {
     let script = "shift; [ {seed} = 1 ] && exec $0 refuses $@; exec $0 works $@";
@@ -68,6 +69,7 @@ fn another_run_does_not_make_up_for_refused_changes() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_accepted_violation_does_not_hide_a_stuck_change() {
     let (place, flags) = (
@@ -84,6 +86,7 @@ fn an_accepted_violation_does_not_hide_a_stuck_change() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn clients_and_final_checks_follow_the_members() {
     let place = cluster();
@@ -104,6 +107,7 @@ fn clients_and_final_checks_follow_the_members() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_restart_must_not_undo_a_replacement() {
     let kill = "[[schedule]]\nat = '3s'\nfault = 'kill'\nof = 'n2'\nfor = '200ms'\n";
@@ -115,6 +119,7 @@ fn a_restart_must_not_undo_a_replacement() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_scheduled_addition_needs_a_spare_that_works() {
     let (place, schedule) = (cluster(), REPLACE_N1.replace("replace", "add"));
@@ -146,6 +151,7 @@ fn a_scheduled_addition_needs_a_spare_that_works() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_node_returns_with_the_data_that_the_file_allows() {
     let (place, flags) = (
@@ -163,6 +169,7 @@ fn a_node_returns_with_the_data_that_the_file_allows() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_failure_shrinks_to_its_change_and_is_kept() {
     let place = cluster();
@@ -184,6 +191,7 @@ fn a_failure_shrinks_to_its_change_and_is_kept() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn mistakes_in_the_file_are_explained() {
     let place = cluster();
@@ -220,6 +228,7 @@ fn mistakes_in_the_file_are_explained() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_rejoining_node_counts_as_down() {
     let (place, subject) = (cluster(), without_membership());
@@ -237,6 +246,7 @@ fn a_rejoining_node_counts_as_down() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn the_final_checks_follow_a_bootstrap() {
     let (place, subject) = (cluster(), without_membership() + BOOTSTRAP);
@@ -271,6 +281,7 @@ fn the_final_checks_follow_a_bootstrap() {
 }
 
 #[needs(cc, ptrace, shell)]
+#[slow]
 #[test]
 fn a_killed_node_leaves_no_zombie() {
     let script =

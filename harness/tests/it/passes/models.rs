@@ -1,6 +1,6 @@
 //! A user's model has its own name in verdicts and regression files, and its operations are known by their declarations.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::store;
 
@@ -40,6 +40,7 @@ else:
     print(json.dumps({'valid': first < 100, 'why': 'no such client'}))";
 
 #[needs(cc, ptrace, python3)]
+#[slow]
 #[test]
 fn a_model_passes_and_fails_under_its_own_name() {
     let place = store(TABLES);

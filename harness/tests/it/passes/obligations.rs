@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{audits, store};
 use crate::support::invocation::Place;
@@ -58,6 +58,7 @@ fn kinds(place: &Place, are_met: bool) -> BTreeSet<String> {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn switching_off_any_source_of_evidence_makes_the_verdict_unknown() {
     let place = store(
@@ -94,6 +95,7 @@ fn switching_off_any_source_of_evidence_makes_the_verdict_unknown() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn every_node_must_be_upgraded() {
     let place = replicas("[node.upgrade]\nenvironment = { VERSION = '2' }");
@@ -106,6 +108,7 @@ fn every_node_must_be_upgraded() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn every_replica_must_catch_up_in_its_events() {
     let place = replicas("[events]\nprotocol = 'raft'\nrequire = ['total-order']");
@@ -125,6 +128,7 @@ fn every_replica_must_catch_up_in_its_events() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn other_events_of_a_replica_do_not_stand_in_for_missing_ones() {
     const APPEND: &str = r#"{"tribunal":"raft/1","event":"append","index":1,"term":1,"value":"v"}"#;
@@ -173,6 +177,7 @@ fn other_events_of_a_replica_do_not_stand_in_for_missing_ones() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn an_audit_that_has_dropped_entries_is_unknown() {
     let place = replicas("");
@@ -198,6 +203,7 @@ fn a_final_read_without_a_table_is_not_the_servers_fault() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_stated_size_of_values_must_be_read_back() {
     let place = store("");
@@ -216,6 +222,7 @@ fn a_stated_size_of_values_must_be_read_back() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn the_requested_seeds_must_run() {
     let place = store("");
@@ -229,6 +236,7 @@ fn the_requested_seeds_must_run() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_campaign_does_not_vouch_for_a_changed_subject() {
     let place = store("");
@@ -263,6 +271,7 @@ for count, line in enumerate(sys.stdin):
 "#;
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_maelstrom_program_must_work_after_its_restart() {
     let audit = "audit maelstrom -w unique-ids --nodes 1 --faults kill --seed 0 --virtual-time --shrink-runs 3 -- python3 -S ids.py";
@@ -293,6 +302,7 @@ for count, line in enumerate(sys.stdin):
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn a_quorum_is_missing_only_if_its_voters_report_events() {
     let event = |rest: &str| format!("{{\"tribunal\":\"raft/1\",\"event\":{rest}}}\n");

@@ -1,12 +1,13 @@
 //! No operation is dropped or misread on its way to the verdict.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{audits, store};
 
 const KILLS: &str = "store.toml --virtual-time --faults kill";
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_workload_program_is_read_to_its_end() {
     let place = store(
@@ -34,6 +35,7 @@ fn a_workload_program_is_read_to_its_end() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn each_key_must_be_readable_at_the_end() {
     audits(
@@ -44,6 +46,7 @@ fn each_key_must_be_readable_at_the_end() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_reply_that_a_kill_cuts_short_has_no_value() {
     audits(
@@ -54,6 +57,7 @@ fn a_reply_that_a_kill_cuts_short_has_no_value() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_replay_has_the_rules_of_its_audit() {
     let place = store("[output]\nagree = { leader = 'leader (?<value>.+)' }");

@@ -2,7 +2,7 @@
 //!
 //! Each test here has one real mechanism. The cases of the rule are in `harness/engine/src/recovery/tests/`.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::compiled;
 use crate::support::invocation::Place;
@@ -73,6 +73,7 @@ fn audits(place: &Place, table: &str) {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn each_node_must_answer_its_final_reads() {
     audits(
@@ -84,6 +85,7 @@ fn each_node_must_answer_its_final_reads() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_store_may_serve_only_at_its_leader() {
     audits(
@@ -93,6 +95,7 @@ fn a_store_may_serve_only_at_its_leader() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_replica_has_time_while_it_makes_progress() {
     audits(
@@ -105,6 +108,7 @@ fn a_replica_has_time_while_it_makes_progress() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_silent_follower_shows_when_the_cluster_depends_on_it() {
     let place = store(&restart("n3"));
@@ -116,6 +120,7 @@ fn a_silent_follower_shows_when_the_cluster_depends_on_it() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_promised_failover_is_tested() {
     audits(
@@ -130,6 +135,7 @@ fn a_promised_failover_is_tested() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_dump_shows_a_follower_that_no_quorum_needs() {
     audits(
@@ -140,6 +146,7 @@ fn a_dump_shows_a_follower_that_no_quorum_needs() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_stuck_replica_is_shrunk_kept_and_accepted() {
     let audit = format!("{AUDIT} --seed 0 --nearby-runs 1 --shrink-runs 6");
@@ -152,6 +159,7 @@ fn a_stuck_replica_is_shrunk_kept_and_accepted() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_accepted_stuck_node_excuses_no_stuck_cluster() {
     let place = store(&restart("n3"));
@@ -164,6 +172,7 @@ fn an_accepted_stuck_node_excuses_no_stuck_cluster() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_invalid_run_waits_only_if_failures_are_accepted() {
     let place = store(&format!(
@@ -187,6 +196,7 @@ fn an_invalid_run_waits_only_if_failures_are_accepted() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn each_worker_must_take_jobs_again() {
     let audit = "audit jobs.toml --virtual-time --shrink off --time-limit 3 --rate 8 --clients 1";
@@ -196,6 +206,7 @@ fn each_worker_must_take_jobs_again() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_lock_must_be_taken_again() {
     let audit = "audit lock.toml --virtual-time --shrink off --time-limit 4";

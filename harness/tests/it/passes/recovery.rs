@@ -1,6 +1,6 @@
 //! A system must work again after the faults.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -69,6 +69,7 @@ fn register(more: &str) -> Place {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn each_kind_of_operation_must_work_again() {
     let audit = format!("{AUDIT} --virtual-time --shrink off");
@@ -79,6 +80,7 @@ fn each_kind_of_operation_must_work_again() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_worn_copy_decides_whether_a_refusal_is_excused() {
     let audit = format!("{AUDIT} --virtual-time --shrink off -w own");
@@ -90,6 +92,7 @@ fn a_worn_copy_decides_whether_a_refusal_is_excused() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_register_is_read_before_and_after_the_new_writes() {
     let audit = format!("{AUDIT} --virtual-time --shrink off -w own");
@@ -136,6 +139,7 @@ fn the_end_of_a_short_list_follows_the_faults() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_shrunk_run_draws_its_own_new_writes() {
     let place = register("");
@@ -153,6 +157,7 @@ fn a_shrunk_run_draws_its_own_new_writes() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_checker_that_holds_eventually_needs_a_final_read() {
     let place = register("[checker.any]\ncommand = ['sh', '{here}/any.sh']\neventually_ms = 1000");
@@ -165,6 +170,7 @@ fn a_checker_that_holds_eventually_needs_a_final_read() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn an_accepted_stuck_operation_hides_no_other() {
     let audit = format!("{AUDIT} --virtual-time --shrink off -w kv --keys 1 --rate 100");

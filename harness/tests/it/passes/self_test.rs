@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::json;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{SUBJECT, audits, store};
 use crate::support::invocation::Place;
@@ -19,6 +19,7 @@ fn results(place: &Place) -> String {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_sound_test_catches_every_control_and_stores_no_failure() {
     let place = store("");
@@ -29,6 +30,7 @@ fn a_sound_test_catches_every_control_and_stores_no_failure() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn durability_does_not_apply_to_a_cache() {
     let place = store("");
@@ -52,6 +54,7 @@ fn a_node_that_cannot_start_is_not_blamed_on_the_test() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn data_outside_the_disk_is_exposed() {
     let place = store("");
@@ -64,6 +67,7 @@ fn data_outside_the_disk_is_exposed() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_checker_that_accepts_everything_is_exposed() {
     let place = store(
@@ -82,6 +86,7 @@ fn a_checker_that_accepts_everything_is_exposed() {
 }
 
 #[needs(cc, python3, ptrace)]
+#[slow]
 #[test]
 fn a_client_that_reads_from_its_own_memory_is_exposed() {
     let place = store("");
@@ -120,6 +125,7 @@ fn outbox() -> Place {
 }
 
 #[needs(cc, python3, ptrace)]
+#[slow]
 #[test]
 fn an_at_least_once_checker_need_not_catch_a_repeated_write() {
     let ended = outbox().run(OUTBOX).with(0);
@@ -130,6 +136,7 @@ fn an_at_least_once_checker_need_not_catch_a_repeated_write() {
 }
 
 #[needs(cc, python3, ptrace)]
+#[slow]
 #[test]
 fn a_read_that_hides_duplicates_from_an_exactly_once_checker_is_exposed() {
     outbox().run_all(&format!(
@@ -139,6 +146,7 @@ fn a_read_that_hides_duplicates_from_an_exactly_once_checker_is_exposed() {
 }
 
 #[needs(cc, python3, ptrace)]
+#[slow]
 #[test]
 fn a_test_that_passes_without_its_worker_is_exposed() {
     let place = outbox();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{POWER, SUBJECT, audits, loses_power_in_real_time, power_failures, store};
 use crate::support::invocation::{Ended, Place};
@@ -52,6 +52,7 @@ fn lines_of(place: &Place, node: &str, word: &str) -> Vec<String> {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn an_extended_attribute_needs_fsync() {
     audits(
@@ -63,6 +64,7 @@ fn an_extended_attribute_needs_fsync() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_move_needs_a_sync_of_its_target() {
     audits(
@@ -74,6 +76,7 @@ fn a_move_needs_a_sync_of_its_target() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn syncfs_saves_only_its_file_system() {
     audits(
@@ -85,6 +88,7 @@ fn syncfs_saves_only_its_file_system() {
 }
 
 #[needs(cc, fuse, namespaces)]
+#[slow]
 #[test]
 fn syncfs_saves_only_its_file_system_in_real_time() {
     loses_power_in_real_time(
@@ -95,6 +99,7 @@ fn syncfs_saves_only_its_file_system_in_real_time() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn the_setup_can_sync_the_disks_of_nodes() {
     let script = "test -e db || echo key >key; test -s key || exit 1";
@@ -114,6 +119,7 @@ fn the_setup_can_sync_the_disks_of_nodes() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn each_node_boots_on_its_own_and_again_after_a_power_failure() {
     let script = "echo boot: $(cat /proc/sys/kernel/random/boot_id /proc/uptime)";
@@ -163,6 +169,7 @@ fn assert_own_host_names(time: &str) {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn the_host_name_of_a_node_leads_to_its_address() {
     assert_own_host_names("--virtual-time");
@@ -175,6 +182,7 @@ fn the_host_name_of_a_node_leads_to_its_address_in_real_time() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_refused_call_of_the_supervisor_hides_no_write() {
     let place = store(&power_failures());
@@ -208,6 +216,7 @@ fn a_refused_call_of_the_supervisor_hides_no_write() {
 }
 
 #[needs(cc, shell, ptrace)]
+#[slow]
 #[test]
 fn nodes_have_the_limits_that_databases_ask_for() {
     let place = store_after("bash {here}/limits.sh", "nodes = 1", "");
@@ -229,6 +238,7 @@ fn nodes_have_the_limits_that_databases_ask_for() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_run_from_the_other_architecture_counts_as_changed() {
     let place = store("");
@@ -275,6 +285,7 @@ fn names_may_have_digits() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_schedule_aims_a_one_way_partition() {
     let place = store("");

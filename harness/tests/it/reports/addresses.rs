@@ -2,12 +2,13 @@
 //! the list of runs are tested with these.
 
 use serde_json::json;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::browser::{assert_fits_narrow_windows, used};
 use crate::support::invocation::Place;
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn steps_open_on_the_violation_and_have_addresses() {
     let place = Place::new();
@@ -73,6 +74,7 @@ fn history_page(writes: i64) -> String {
 }
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn operations_filters_and_keys_have_addresses() {
     let page = history_page(30);
@@ -129,6 +131,7 @@ fn an_address_leads_into_the_part_of_a_long_history_that_is_not_drawn() {
 }
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_pass_shows_its_limits_in_a_narrow_window() {
     let place = Place::new();

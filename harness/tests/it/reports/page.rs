@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::on_two_threads;
 
 use crate::support::browser::{shown_in, shown_in_frames};
@@ -67,6 +67,7 @@ const FAILURES: [&str; 5] = [
 const SIZES: [(u32, u32); 3] = [(1440, 900), (720, 450), (390, 844)];
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_report_shows_what_is_wrong_at_once() {
     let script = format!("<script>{{{QUESTIONS}}}</script></body>");
@@ -103,6 +104,7 @@ axe.run({ resultTypes: ["violations"] }).then((found) => {
 "#;
 
 #[needs(chromium, npm)]
+#[slow]
 #[test]
 fn nothing_keeps_people_from_reading_a_page() {
     let place = Place::new();

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::thread;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::browser::{assert_fits_narrow_windows, shown, used};
 use crate::support::invocation::Place;
@@ -33,6 +33,7 @@ fn serve(place: &Place) -> (Child, String) {
 
 /// While a run is going on, the list can be searched, and the run's link leads to its progress.
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_run_that_goes_on_is_followed() {
     let place = Place::new();
@@ -112,6 +113,7 @@ fn use_list(page: &str, first: &str) {
 }
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn runs_are_listed_opened_and_compared() {
     let place = Place::new();

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use tribunal_test_needs::slow;
+
 use crate::support::invocation::{Ended, Place};
 
 /// The kinds of answers, each with a command that produces it. Shrinking always reaches its end here, so the texts do
@@ -66,6 +68,7 @@ fn told(place: &Place, command: &str, code: i32) -> String {
     lines.collect()
 }
 
+#[slow]
 #[test]
 fn an_answer_fits_a_terminal() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/terminal");

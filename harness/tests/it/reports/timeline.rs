@@ -2,7 +2,7 @@
 
 use tribunal_engine::run::events::{Event, Kind, Timeline};
 use tribunal_report::pages::{page, timeline};
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::reports::page::{SERIOUS, axe};
 use crate::support::browser::{shown_in, shown_in_frames, used};
@@ -92,6 +92,7 @@ context: 100,000, 77702
 none: 0, No event matches.";
 
 #[needs(chromium)]
+#[slow]
 #[test]
 fn a_hundred_thousand_events_can_be_searched_and_filtered() {
     let page =

@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use procfs::process::Process;
+use tribunal_test_needs::slow;
 
 use crate::repository::pages::{SERVERS, commands, pages, write_files};
 use crate::support::invocation::Place;
@@ -43,6 +44,7 @@ fn usage_error(place: &Place, arguments: &str) -> Option<String> {
     None
 }
 
+#[slow]
 #[test]
 fn the_tool_accepts_every_command_of_the_pages() {
     let place = Place::new();

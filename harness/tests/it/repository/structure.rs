@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use tribunal_test_needs::slow;
+
 /// The most sibling modules that may depend on each other.
 const CYCLE_MAX: usize = 3;
 
@@ -42,6 +44,7 @@ fn cycle_errors(workspace: &Path, allowed: &[(&str, &str)]) -> Vec<String> {
     errors
 }
 
+#[slow]
 #[test]
 fn no_cycle_has_more_than_three_modules() {
     let errors = cycle_errors(workspace(), ALLOWED_CYCLES);

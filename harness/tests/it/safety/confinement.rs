@@ -10,7 +10,7 @@ use std::{fs, thread};
 use rustix::process::Signal;
 use seccompiler::{BpfProgram, SeccompAction, SeccompFilter};
 use tempfile::TempDir;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::sandbox::after;
 use crate::audit::maelstrom::rust;
@@ -136,12 +136,14 @@ fn assert_is_confined(calls: &[i64], argument: &str, time: &str) -> Place {
 }
 
 #[needs(shell, ptrace, python3)]
+#[slow]
 #[test]
 fn nothing_changes_in_virtual_time() {
     assert_is_confined(&[], "", "none, virtual time");
 }
 
 #[needs(shell, ptrace, python3)]
+#[slow]
 #[test]
 fn nothing_changes_after_a_switch_with_namespaces() {
     let place = assert_is_confined(&[LANDLOCK], "refused", "real time (python3 failed after");
@@ -180,6 +182,7 @@ fn landlock_allows_no_port_that_another_machine_may_have() {
 }
 
 #[needs(shell, ptrace, python3, fuse)]
+#[slow]
 #[test]
 fn a_sandbox_has_disk_faults_and_its_commands_stay_in_it() {
     let place = Neighbour::new().place("refused");

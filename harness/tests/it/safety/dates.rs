@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 use crate::support::says;
@@ -81,6 +81,7 @@ fn store(certified_from: &str) -> Place {
 }
 
 #[needs(shell, ptrace, python3, openssl)]
+#[slow]
 #[test]
 fn a_certificate_that_is_valid_today_needs_no_setting() {
     let place = store("1 minute ago");
@@ -95,6 +96,7 @@ fn a_certificate_that_is_valid_today_needs_no_setting() {
 }
 
 #[needs(shell, ptrace, python3, openssl)]
+#[slow]
 #[test]
 fn a_kept_failure_replays_after_its_certificate_has_expired_or_was_renewed() {
     // This stands for an audit on that day.
@@ -121,6 +123,7 @@ fn a_kept_failure_replays_after_its_certificate_has_expired_or_was_renewed() {
 }
 
 #[needs(shell, ptrace, python3, openssl)]
+#[slow]
 #[test]
 fn the_shards_of_a_campaign_have_the_date_of_its_plan() {
     let place = store("2020-03-01 11:59 UTC");
@@ -142,6 +145,7 @@ fn the_shards_of_a_campaign_have_the_date_of_its_plan() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_system_that_serves_at_any_date_gets_the_fixed_one() {
     let place = Place::with("subject.toml", super::sandbox::after("date -u +%F"));

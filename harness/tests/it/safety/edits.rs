@@ -1,6 +1,6 @@
 //! An audit judges the system that it began with, whatever happens to its files meanwhile.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::file;
 use crate::support::invocation::Place;
@@ -33,6 +33,7 @@ command = ["sh", "-c", 'sh {here}/start.sh && exec "$@" $(cat fault)', "sh", "#;
 const AUDIT: &str = "audit subject.toml --faults none --time-limit 1 --shrink off -j1 --seeds 0..2";
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn an_edit_of_the_subject_or_a_template_changes_no_verdict() {
     for time in ["", "--real-time"] {
@@ -53,6 +54,7 @@ fn an_edit_of_the_subject_or_a_template_changes_no_verdict() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_replay_sees_the_edit() {
     let place = store("answers-itself", "echo none >fault.in");
@@ -63,6 +65,7 @@ fn a_replay_sees_the_edit() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_program_that_changes_leaves_no_verdict() {
     for (name, time) in [

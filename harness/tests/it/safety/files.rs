@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::on_two_threads;
 
 use super::{contents, run_limited};
@@ -94,6 +94,7 @@ fn add_foreign(place: &Place, names: &str) {
     }
 }
 
+#[slow]
 #[test]
 fn an_output_replaces_only_an_earlier_one() {
     let commands = with_outputs();
@@ -213,6 +214,7 @@ fn an_output_keeps_its_owner() {
 }
 
 #[needs(ptrace)]
+#[slow]
 #[test]
 fn a_core_file_replaces_only_an_earlier_one() {
     let place = place();
@@ -235,6 +237,7 @@ fn a_core_file_replaces_only_an_earlier_one() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn no_command_changes_the_files_of_others() {
     let place = place();
@@ -296,6 +299,7 @@ fn is_whole(path: &Path, content: &[u8]) -> bool {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_full_disk_leaves_no_half_of_a_file() {
     let named = with_outputs()
@@ -333,6 +337,7 @@ fn a_full_disk_leaves_no_earlier_report() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn a_failure_is_kept_whole_or_not_at_all() {
     let place = place();

@@ -1,6 +1,6 @@
 //! Input beyond a stated limit is refused, with little memory and time.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::run_limited;
 use crate::audit::file::file;
@@ -41,6 +41,7 @@ fn absurd_flags_are_refused() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn the_largest_counts_work() {
     let place = Place::new();
@@ -53,6 +54,7 @@ fn the_largest_counts_work() {
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn absurd_files_are_refused() {
     let nested = |depth| "{all as ".repeat(depth) + "NODE" + &"}".repeat(depth);

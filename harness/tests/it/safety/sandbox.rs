@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::net::{Ipv4Addr, TcpListener};
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::audit::file::{audit, file};
 use crate::support::invocation::Place;
@@ -25,6 +25,7 @@ fn was_written_to(server: &TcpListener) -> bool {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_client_with_a_fixed_address_reaches_nothing() {
     let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
@@ -67,6 +68,7 @@ fn a_node_cannot_write_outside_its_folder() {
 }
 
 #[needs(shell, ptrace, python3)]
+#[slow]
 #[test]
 fn a_refused_call_does_not_excuse_a_write_outside() {
     let outside = tempfile::tempdir_in("/var/tmp").unwrap();
@@ -87,6 +89,7 @@ fn a_refused_call_does_not_excuse_a_write_outside() {
 }
 
 #[needs(shell, ptrace, python3)]
+#[slow]
 #[test]
 fn a_crash_after_any_refused_call_is_no_violation() {
     for (name, number) in [("pidfd_open", 434), ("openat2", 437), ("fchmodat2", 452)] {

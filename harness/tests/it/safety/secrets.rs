@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::contents;
 use crate::audit::file::file;
@@ -100,6 +100,7 @@ fn investigate(
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_flag_a_url_a_variable_and_a_subject_file() {
     let watched = Watched::new();
@@ -157,6 +158,7 @@ fn a_flag_a_url_a_variable_and_a_subject_file() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_profile() {
     let watched = Watched::new();
@@ -171,6 +173,7 @@ fn a_profile() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_compose_file() {
     let watched = Watched::new();
@@ -208,6 +211,7 @@ services:
 }
 
 #[needs(shell)]
+#[slow]
 #[test]
 fn the_arguments_of_a_maelstrom_program() {
     let watched = Watched::new();
@@ -220,6 +224,7 @@ fn the_arguments_of_a_maelstrom_program() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_parameter_that_the_subject_uses_as_a_password() {
     let watched = Watched::new();
@@ -249,6 +254,7 @@ fn a_parameter_that_the_subject_uses_as_a_password() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn a_template_with_a_password_and_a_private_key() {
     let watched = Watched::new();
@@ -292,6 +298,7 @@ fn a_killed_audit_leaves_no_filled_template() {
 }
 
 #[needs(shell, ptrace)]
+#[slow]
 #[test]
 fn ordinary_parameters_and_unrelated_variables_change_nothing() {
     let place = Place::with(

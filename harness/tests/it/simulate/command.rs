@@ -7,9 +7,11 @@ use std::process::Stdio;
 
 use rustix::process::Signal;
 use serde_json::json;
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::{Place, send_signal};
 
+#[slow]
 #[test]
 fn a_correct_cluster_is_valid_and_says_what_was_tested() {
     let place = Place::new();
@@ -130,6 +132,7 @@ fn an_interrupt_and_a_request_to_terminate_keep_what_was_found() {
 }
 
 /// The other nodes answer every client, so only the idle cluster shows the follower that rejects its snapshot.
+#[slow]
 #[test]
 fn a_follower_that_never_catches_up_violates_liveness() {
     let run =

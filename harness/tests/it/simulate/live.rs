@@ -9,7 +9,7 @@ use tribunal_engine::run::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
 use tribunal_live::{ClusterOptions, LiveCluster};
 use tribunal_protocols::registry::implementation_of;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Place, send_signal};
 use crate::support::says;
@@ -40,6 +40,7 @@ fn paused_and_cut_off_processes_stay_linearizable() {
     assert!(totals["operations"]["ok"].as_u64() > Some(0), "{totals}");
 }
 
+#[slow]
 #[test]
 fn an_answer_before_commit_is_caught() {
     // Real processes do not run deterministically, so runs are made until one shows the bug.

@@ -4,6 +4,7 @@ use tribunal_checkers::Answer;
 use tribunal_protocols::registry::PROTOCOLS;
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::runner;
+use tribunal_test_needs::slow;
 
 use crate::support::invocation::Place;
 
@@ -35,6 +36,7 @@ fn a_search_cannot_refute_leases() {
     );
 }
 
+#[slow]
 #[test]
 fn every_number_is_valid_or_refused() {
     for protocol in PROTOCOLS {

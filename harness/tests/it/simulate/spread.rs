@@ -1,13 +1,17 @@
 //! `tribunal spread`: statistics of gossip, for correct and for broken protocols.
 
+use tribunal_test_needs::slow;
+
 use crate::support::invocation::Place;
 
+#[slow]
 #[test]
 fn correct_gossip_is_as_theory_has_it() {
     let ended = Place::new().run("spread -q --nodes 8,16 --trials 10");
     assert!(ended.with(0).out.starts_with("✓ VALID"));
 }
 
+#[slow]
 #[test]
 fn a_row_that_is_outside_says_why() {
     Place::new().run_all(

@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use tribunal_test_needs::slow;
 use tribunal_test_support::on_two_threads;
 
 use crate::support::invocation::Place;
@@ -46,6 +47,7 @@ fn a_story_has_the_lost_disk_the_lagging_node_and_the_transfer() {
     }
 }
 
+#[slow]
 #[test]
 fn a_standstill_is_told_by_who_waits_for_whom() {
     let told = on_two_threads(&RUNS, |run| {

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::{Value as Json, json};
 use tribunal_engine::investigate::regression::{Regression, file};
 use tribunal_exploration::ShardSummary;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::on_two_threads;
 
 use super::{place_with, sample};
@@ -61,6 +61,7 @@ fn a_timeline_has_its_operations_faults_and_log_lines() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn old_worlds_fail_until_their_program_is_fixed() {
     on_two_threads(&["3", "4", "5", "7", "8", "9", "10"], |version| {

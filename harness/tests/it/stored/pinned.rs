@@ -6,7 +6,7 @@
 use std::fs;
 
 use serde_json::{Value as Json, json};
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::{place_with, sample};
 use crate::support::invocation::{Ended, Place};
@@ -55,6 +55,7 @@ fn remove_unset(json: &mut Json) {
 }
 
 #[needs(python3)]
+#[slow]
 #[test]
 fn seeds_keep_their_digests() {
     assert_pinned("pinned/seeds.jsonl", |_, events| {
@@ -67,6 +68,7 @@ fn seeds_keep_their_digests() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn audits_keep_their_plans() {
     assert_pinned("pinned/audits.jsonl", |place, _| {

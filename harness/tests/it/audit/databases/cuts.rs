@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use std::thread;
 
 use serde_json::{Value, json};
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::volume::stride;
 
 use super::object_store::{Behaviour, ObjectStore};
@@ -171,6 +171,7 @@ fn operations(workload: &str, key: usize) -> [Value; 4] {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn postgres_outcomes_are_right_after_every_cut() {
     let server = Server::postgres();
@@ -183,6 +184,7 @@ fn postgres_outcomes_are_right_after_every_cut() {
 }
 
 #[needs(mariadb, namespaces)]
+#[slow]
 #[test]
 fn mysql_outcomes_are_right_after_every_cut() {
     let server = Server::mariadb();
@@ -205,6 +207,7 @@ fn s3_outcomes_are_right_after_every_cut() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn only_a_documented_rollback_makes_a_commit_fail() {
     let server = Server::postgres();

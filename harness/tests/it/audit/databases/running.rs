@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
 use serde_json::json;
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::servers::{PASSWORD, Server, audit, command, free_port, wait_until};
 use crate::support::invocation::{Ended, Place, send_signal};
@@ -56,6 +56,7 @@ fn gives_one_clear_error(server: &Server) {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn postgres_is_serializable_but_repeatable_read_has_write_skew() {
     let (server, place) = (Server::postgres(), Place::new());
@@ -96,6 +97,7 @@ fn postgres_is_serializable_but_repeatable_read_has_write_skew() {
 }
 
 #[needs(mariadb, namespaces)]
+#[slow]
 #[test]
 fn mariadb_is_serializable_but_read_committed_is_no_snapshot() {
     let server = Server::mariadb();
@@ -125,6 +127,7 @@ fn mariadb_is_serializable_but_read_committed_is_no_snapshot() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn postgres_logins_work_or_give_one_clear_error() {
     let server = Server::postgres();
@@ -164,6 +167,7 @@ fn postgres_logins_work_or_give_one_clear_error() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn only_its_own_table_is_removed_even_after_a_signal() {
     let (server, place) = (Server::postgres(), Place::new());
@@ -199,6 +203,7 @@ fn only_its_own_table_is_removed_even_after_a_signal() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn replaced_statements_are_tried_and_used() {
     let server = Server::postgres();
@@ -275,6 +280,7 @@ fn replaced_statements_are_tried_and_used() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn promises_beyond_the_level_are_checked() {
     let server = Server::postgres();
@@ -300,6 +306,7 @@ fn promises_beyond_the_level_are_checked() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn phantoms_are_found_below_serializable() {
     let server = Server::postgres();
@@ -321,6 +328,7 @@ fn phantoms_are_found_below_serializable() {
 }
 
 #[needs(postgres)]
+#[slow]
 #[test]
 fn a_transaction_that_confirms_a_read_writes_without_a_search() {
     let (server, place) = (Server::postgres(), Place::new());

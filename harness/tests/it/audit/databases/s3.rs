@@ -1,6 +1,6 @@
 //! Audits of an S3 bucket by its URL.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::on_two_threads;
 
 use super::object_store::{Behaviour, ObjectStore};
@@ -9,6 +9,7 @@ use crate::support::invocation::{Ended, Place};
 
 const LOAD: &str = "--keys 1 --ops 200 --rate 100000";
 
+#[slow]
 #[test]
 fn a_correct_store_passes_and_keeps_only_its_own_objects() {
     let cases = [Behaviour::Correct, Behaviour::FailsAfterWrites];
@@ -51,6 +52,7 @@ fn a_subject_can_define_its_own_workload() {
     Ended::from(output.unwrap()).with(0).says("workload plain");
 }
 
+#[slow]
 #[test]
 fn wrong_conditions_and_listings_are_found() {
     let cases = [
@@ -73,6 +75,7 @@ fn wrong_conditions_and_listings_are_found() {
     });
 }
 
+#[slow]
 #[test]
 fn deleted_and_empty_objects_are_named() {
     for (behaviour, workload, message) in [
@@ -93,6 +96,7 @@ fn deleted_and_empty_objects_are_named() {
     }
 }
 
+#[slow]
 #[test]
 fn a_kind_of_request_that_always_fails_prevents_a_pass() {
     let cases = [
@@ -148,6 +152,7 @@ fn keys_come_from_the_usual_file_and_mistakes_are_named() {
         .says("Connection refused");
 }
 
+#[slow]
 #[test]
 fn the_plain_command_runs_every_workload() {
     let store = ObjectStore::start(Behaviour::IgnoresIfNoneMatch);

@@ -1,6 +1,6 @@
 //! A run has a verdict on what it recorded, even if it is long or would never end.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -22,6 +22,7 @@ fn store(habits: &str) -> Place {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_violation_ends_a_long_run() {
     let place = store("forgets");
@@ -32,6 +33,7 @@ fn a_violation_ends_a_long_run() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_flood_is_named_and_hides_no_violation() {
     let command = format!("{AUDIT} --time-limit 7 --run-timeout 10");

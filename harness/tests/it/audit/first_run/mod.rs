@@ -1,6 +1,6 @@
 //! The first run finds mistakes in the subject file, and gives no advice that its history contradicts.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -23,6 +23,7 @@ fn audit(habit: &str, (node, client): (&str, &str), flags: &str) -> Ended {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_operation_that_never_works_ends_the_audit() {
     audit("typed", ("", ""), "--seeds 0..9")
@@ -32,6 +33,7 @@ fn an_operation_that_never_works_ends_the_audit() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_error_that_takes_effect_is_not_definite() {
     let unlisted = audit("unsure", ("", ""), "")
@@ -44,6 +46,7 @@ fn an_error_that_takes_effect_is_not_definite() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn nodes_that_form_no_cluster_are_named_as_the_cause() {
     audit("alone", ("", ""), "")

@@ -1,6 +1,6 @@
 //! Audits take a project as it is: with fixed ports, a configuration file and relative paths.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -19,6 +19,7 @@ fn with_ports(ports: &str) -> String {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn fixed_ports_and_files_work_under_faults() {
     let schedule = "schedule = [
@@ -31,6 +32,7 @@ fn fixed_ports_and_files_work_under_faults() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn nodes_are_given_the_learned_ports_of_others() {
     let subject = with_ports("'{index+9481}'").replace("{all as {index+9471}}", "{peers as PORT}");
@@ -38,6 +40,7 @@ fn nodes_are_given_the_learned_ports_of_others() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn the_advice_for_ambiguous_ports_works() {
     let (subject, line) = (
@@ -51,6 +54,7 @@ fn the_advice_for_ambiguous_ports_works() {
 }
 
 #[needs(python3)]
+#[slow]
 #[test]
 fn partitions_that_cannot_cut_are_refused() {
     let audit = format!("69 {AUDIT} --real-time --faults partition");

@@ -1,5 +1,7 @@
 //! Enums as serde writes them.
 
+use tribunal_test_needs::slow;
+
 use super::{options, sequence};
 use crate::support::invocation::Place;
 
@@ -47,6 +49,7 @@ fn operations_are_read_in_every_representation() {
     }
 }
 
+#[slow]
 #[test]
 fn replies_are_read_in_every_representation() {
     for [missing, written, timeout, read] in [

@@ -1,6 +1,7 @@
 //! Writes histories with known verdicts in random layouts. Set `SEED` to try others.
 
 use serde_json::{Value, json};
+use tribunal_test_needs::slow;
 use tribunal_test_support::volume::scaled;
 
 use super::options;
@@ -349,12 +350,14 @@ fn refusals(cases: u64, has_dialects: bool) -> u64 {
     refused * 100 / cases
 }
 
+#[slow]
 #[test]
 fn no_layout_gets_a_wrong_verdict() {
     let refused = refusals(scaled(200), false);
     assert!(refused < 50, "{refused}% refusals");
 }
 
+#[slow]
 #[test]
 fn no_unknown_word_gets_a_wrong_verdict() {
     let refused = refusals(scaled(100), true);

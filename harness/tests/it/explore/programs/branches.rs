@@ -1,6 +1,6 @@
 //! A node that returns to a checkpoint behaves like one that was started anew.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -11,6 +11,7 @@ fn place() -> Place {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_node_is_rewound_with_its_files_or_else_gets_new_worlds() {
     let search = |flag: &str| {

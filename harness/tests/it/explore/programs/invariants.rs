@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::Place;
 
@@ -19,6 +19,7 @@ fn place(mode: &str) -> Place {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn an_assertion_fails_a_search_and_an_audit() {
     place("broken").run_all(&format!(
@@ -30,6 +31,7 @@ fn an_assertion_fails_a_search_and_an_audit() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_condition_must_hold_and_gets_its_trace() {
     let search = format!("{SEARCH} --timeouts 0");
@@ -42,6 +44,7 @@ fn a_condition_must_hold_and_gets_its_trace() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_program_that_stores_is_crashed_and_its_failure_can_be_kept() {
     let place = place("silent");

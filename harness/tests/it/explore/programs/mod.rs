@@ -4,7 +4,7 @@ mod branches;
 mod invariants;
 mod timed;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -21,6 +21,7 @@ fn explore(place: &Place, flags: &str, mode: &str) -> Ended {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_crash_keeps_only_files_and_its_counterexample_replays() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 1 --crashes 1"));
@@ -38,6 +39,7 @@ fn a_crash_keeps_only_files_and_its_counterexample_replays() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn every_node_must_answer_also_after_a_restart() {
     let place = place();
@@ -68,6 +70,7 @@ fn every_node_must_answer_also_after_a_restart() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_program_that_stores_must_survive_restarts_without_being_asked_to() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 1 --deep-states 1"));
@@ -83,6 +86,7 @@ fn a_program_that_stores_must_survive_restarts_without_being_asked_to() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn the_default_clients_need_every_operation_and_a_second_key() {
     let (place, flags) = (place(), "-w lin-kv --nodes 1 --timeouts 0 --budget 10m");
@@ -97,6 +101,7 @@ fn the_default_clients_need_every_operation_and_a_second_key() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_restart_does_not_turn_the_clock_back() {
     let (place, flags) = (
@@ -110,6 +115,7 @@ fn a_restart_does_not_turn_the_clock_back() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn services_give_every_answer_that_they_may_and_have_no_faults() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 2 --duplicates 1"));
@@ -122,6 +128,7 @@ fn services_give_every_answer_that_they_may_and_have_no_faults() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn nodes_must_converge_after_a_lost_message() {
     let (place, flags) = (place(), "-w g-set --nodes 2 --timeouts 0 --client 'add 1'");
@@ -194,6 +201,7 @@ fn the_next_command_keeps_the_clients_that_the_program_serves() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn nodes_without_events_prevent_a_pass_and_prove_no_missing_quorum() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 3 --actors 1"));
@@ -207,6 +215,7 @@ fn nodes_without_events_prevent_a_pass_and_prove_no_missing_quorum() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_broken_program_gets_a_clear_message() {
     let (place, flags) = (place(), format!("{REGISTER} --nodes 1"));
@@ -222,6 +231,7 @@ fn a_broken_program_gets_a_clear_message() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn open_bounds_are_raised_until_a_limit() {
     let (place, flags) = (place(), "-w unique-ids --nodes 1 --budget 10m");
@@ -259,6 +269,7 @@ fn no_option_is_ignored() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn random_runs_restart_a_node_after_each_kind_of_update() {
     let (place, flags) = (

@@ -1,6 +1,6 @@
 //! Programs with timers: waits, the horizon, forwarding loops, and a second leader.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use crate::support::invocation::{Ended, Place};
 
@@ -17,6 +17,7 @@ fn explore(place: &Place, flags: &str, mode: &str) -> Ended {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_long_timer_may_expire_before_a_short_one_that_was_set_later() {
     let place = place();
@@ -73,6 +74,7 @@ fn a_forwarding_loop_is_not_followed() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn open_bounds_reach_a_second_leader() {
     let place = place();
@@ -94,6 +96,7 @@ fn a_pass_with_open_bounds_names_its_second_leader() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_program_that_elects_must_fail_over() {
     let flags = "-w lin-kv --client 'write x 1; read x' --grain exchanges --max-states 80";
@@ -104,6 +107,7 @@ fn a_program_that_elects_must_fail_over() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn a_second_leader_in_a_random_run_must_serve_a_client() {
     let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states 1";
@@ -116,6 +120,7 @@ fn a_second_leader_in_a_random_run_must_serve_a_client() {
 }
 
 #[needs(python3, ptrace)]
+#[slow]
 #[test]
 fn random_runs_go_beyond_the_bounds() {
     let flags = "-w lin-kv --client 'write x 1' --timeouts 0 --begin 'fire n0' --grain exchanges --deep-states";

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::draw;
 use crate::passes::store;
@@ -61,6 +61,7 @@ fn compare(
     whole.code
 }
 
+#[slow]
 #[test]
 fn a_campaign_of_simulations_concludes_as_one_simulation() {
     for case in 0..CASES {
@@ -89,6 +90,7 @@ fn a_campaign_of_simulations_concludes_as_one_simulation() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn shards_of_an_audit_meet_its_obligations_together() {
     let place =

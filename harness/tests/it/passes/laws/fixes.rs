@@ -1,6 +1,6 @@
 //! A kept failure is fixed only if its property was checked.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 
 use super::draw;
 use crate::passes::{SUBJECT, store};
@@ -44,6 +44,7 @@ fn install(place: &Place, (report, tables): Version) {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_kept_failure_passes_only_with_its_property() {
     let place = store("");
@@ -67,6 +68,7 @@ fn a_kept_failure_passes_only_with_its_property() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_weaker_level_does_not_fix_a_kept_failure() {
     let place = store("");

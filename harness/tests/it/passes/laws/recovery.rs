@@ -1,6 +1,6 @@
 //! More seeds and waivers never hide a part that has stopped, and a promise that was not exercised prevents a pass.
 
-use tribunal_test_needs::needs;
+use tribunal_test_needs::{needs, slow};
 use tribunal_test_support::volume;
 
 use super::draw;
@@ -22,6 +22,7 @@ const STOPS: [&str; 4] = [
 const JUMP: &str = "[[schedule]]\nfault = 'clock:bump'\nof = 'n1'\nat = '1s'\nfor = '0.1s'\n";
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn neither_more_seeds_nor_waivers_hide_a_part_that_has_stopped() {
     let place = store("");
@@ -59,6 +60,7 @@ fn neither_more_seeds_nor_waivers_hide_a_part_that_has_stopped() {
 }
 
 #[needs(cc, ptrace)]
+#[slow]
 #[test]
 fn a_search_passes_only_if_it_has_exercised_each_promise() {
     let place = store("");
