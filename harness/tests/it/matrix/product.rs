@@ -17,7 +17,7 @@ use tribunal_test_needs::{needs, slow};
 use self::Limit::{Impossible, MayBeUnknown, MayEndEarly, NeedsFuse, NeedsPytest};
 use self::project::Project;
 use super::FAULTS;
-use super::cell::{Outcome, Verdict, batches};
+use super::cell::{Outcome, Verdict, batches, faults_of};
 
 const DUPLICATE: &str = "was generated twice";
 
@@ -264,8 +264,8 @@ fn with_fuse() {
 fn every_fault_of_servers_has_a_mistake_and_every_limit_a_cell() {
     let is_mistake = |name: &str| MISTAKES.iter().any(|it| it.name == name);
     // Only the simulator can deliver a packet late.
-    for fault in FAULTS.iter().filter(|it| **it != "late") {
-        assert!(is_mistake(&fault.replace('_', "-")), "{fault}");
+    for fault in FAULTS.iter().flat_map(|it| faults_of(it)) {
+        assert!(is_mistake(fault) || fault == "late", "{fault}");
     }
     for (names, limit) in FEATURES.iter().flat_map(|feature| feature.2) {
         assert!(names.iter().all(|name| is_mistake(name)), "{limit:?}");

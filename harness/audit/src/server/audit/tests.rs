@@ -211,3 +211,30 @@ fn a_variant_of_a_built_in_fault_does_not_bypass_the_users_fault() {
     let error = audit(own, |it| it.faults = "reset:one".to_owned()).err();
     assert!(error.unwrap().contains("defines its own"));
 }
+
+#[test]
+fn an_audit_has_only_the_faults_of_its_own_subject() {
+    let names = |lines| {
+        let catalog = audit(lines, |_| {}).unwrap().faults.catalog;
+        Vec::from_iter(catalog.added().map(|it| it.name))
+    };
+
+    let more = "[faults]\nsurvives = ['reset:one']\ncompact.begin = ['true']";
+    assert_eq!(names(more), ["compact", "reset:one", "stop"]);
+    assert_eq!(names(""), ["stop"]);
+
+    let error = audit("", |it| it.faults = "compact".to_owned()).err();
+    assert!(error.unwrap().contains("unknown fault `compact`"));
+}
+
+#[test]
+fn a_subject_file_names_only_faults_that_exist() {
+    assert_refused(
+        "[faults]\nsurvives = ['kill']",
+        "unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption",
+    );
+    assert_refused(
+        "[faults]\nneeds_operator = ['flood']",
+        "unknown fault `flood`",
+    );
+}

@@ -54,6 +54,7 @@ fn of_world<'a>(
             let script = file::read_script(&folder.join(REGRESSION_FILE));
             failure.add_timeline(timeline, script.map(|it| it.operations.len()));
         }
+        failure.server_faults = tribunal_audit::server::server_faults();
         failure.compare_with(&judged.run.evidence);
         failure.id = fingerprint(&name, &outcomes.violated);
         failure

@@ -105,7 +105,8 @@ pub(crate) fn add_applicable_faults(settings: &mut Settings) {
 mod tests {
     use std::collections::BTreeSet;
 
-    use tribunal_engine::plan::nemesis::{Catalog, Fault};
+    use tribunal_engine::plan::nemesis::{AllowedFaults, Catalog, Fault};
+    use tribunal_engine::run::fault_coverage::FaultCoverage;
 
     use super::*;
     use crate::config::{claims, schema};
@@ -137,6 +138,31 @@ mod tests {
             released.split(',').all(|it| events.contains(it)),
             "{events:?}"
         );
+    }
+
+    #[test]
+    fn a_single_variant_is_tried_under_the_name_of_its_family() {
+        for spec in [&reset::RESET.spec, &SECTOR.spec] {
+            let first = server_faults()
+                .family(spec, &[])
+                .single_variants()
+                .next()
+                .unwrap();
+            let allowed =
+                AllowedFaults::timed(vec![(first, first.variants.iter().collect())], 3, 1, 100);
+
+            let mut coverage = FaultCoverage::default();
+            coverage.add_run(&allowed, None, &[], &[]);
+            assert_eq!(coverage.untried().len(), 1, "{}", first.name);
+
+            coverage.add_run(
+                &allowed,
+                None,
+                &[(7, spec.fault().at([NodeId(0)].into()))],
+                &[],
+            );
+            assert!(coverage.untried().is_empty(), "{}", first.name);
+        }
     }
 
     #[test]
