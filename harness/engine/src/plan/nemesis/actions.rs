@@ -1,28 +1,12 @@
 //! The ways in which a search can use a family of faults, with their weights.
 
 use super::family::{Family, Variant};
+use super::group::Kind;
 use super::shape::Shape;
 
 /// The weight that the variants of a family share, unless it has weights of its own.
 pub(super) const FAMILY_WEIGHT: u32 = 6;
 pub(super) const ONE_NODE: [(Shape, u32); 1] = [(Shape::One, FAMILY_WEIGHT)];
-
-/// A group of faults with a similar effect. It keeps its share of a run, however many families belong to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    Partition,
-    Pause,
-    /// Kills, power failures and graceful stops.
-    Crash,
-    HeldThread,
-    HeldConnection,
-    /// Full, failing and corrupted disks.
-    DiskError,
-    /// Disturbed packets, wrong clocks and slow disks.
-    Noise,
-    /// Changes of members, and the user's own faults.
-    Operator,
-}
 
 /// The way in which a round is planned.
 #[derive(Clone, Copy, Debug)]

@@ -118,6 +118,15 @@ impl fmt::Display for PacketRates {
     }
 }
 
+/// The way in which a fault separates nodes from the others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OutageKind {
+    Crash,
+    Partition,
+    Pause,
+}
+
 /// A change of one member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MemberChange {

@@ -1,19 +1,8 @@
 //! The properties that all faults of one kind share.
 
-use serde::{Deserialize, Serialize};
-
 use super::effect::Effect;
 use super::family::Family;
-use super::fault::Capability;
-
-/// The way in which a fault separates nodes from the others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OutageKind {
-    Crash,
-    Partition,
-    Pause,
-}
+use super::fault::{Capability, OutageKind};
 
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]

@@ -19,7 +19,7 @@
 //! After `jepsen.nemesis` and `jepsen.nemesis.combined`; the subsets of [`Selection::Swarm`] after Groce and others,
 //! "Swarm testing" (ISSTA 2012).
 
-pub mod actions;
+mod actions;
 mod catalog;
 mod context;
 mod effect;
@@ -27,6 +27,7 @@ mod family;
 mod fault;
 mod fault_kind;
 mod faults;
+pub mod group;
 mod grudge;
 mod lane;
 mod leases;
@@ -37,6 +38,8 @@ mod own_fault;
 mod pace;
 mod packets;
 mod patience;
+mod pick;
+mod planning;
 pub mod recorded;
 mod scheduled;
 mod scheduler;
@@ -53,8 +56,8 @@ pub use context::{NemesisContext, Progress};
 pub use effect::{Effect, Effects};
 pub use family::{Family, FamilyKind, Variant};
 use family::{Plan, RoundContext};
-pub use fault::{Capability, DiskLoss, Fault, MemberChange, PacketRates, ServerFault};
-pub use fault_kind::{FaultKind, OutageKind};
+pub use fault::{Capability, DiskLoss, Fault, MemberChange, OutageKind, PacketRates, ServerFault};
+pub use fault_kind::FaultKind;
 pub(crate) use faults::DELAY_CAUSE;
 pub use faults::FAMILIES;
 pub use faults::disk::POWER_FAILURE;

@@ -20,11 +20,9 @@
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
-use super::actions::Kind;
 use super::effect::{Effect, Effects};
-use super::fault::{Capability, Fault, ServerFault};
-use super::fault_kind::{FaultKind, OutageKind};
-use super::own_fault::OwnFault;
+use super::fault::{Capability, Fault, OutageKind, ServerFault};
+use super::group::Kind;
 use super::shape::Shape;
 use super::targets::Targets;
 
@@ -50,7 +48,7 @@ pub struct FaultSpec {
     /// The shapes in which a search aims it, with their weights. Without any, the search draws its variants.
     pub shapes: &'static [(Shape, u32)],
 
-    /// The weaker [causes](FaultKind::cause) that it includes, strongest first.
+    /// The weaker [causes](super::FaultKind::cause) that it includes, strongest first.
     pub includes: &'static [&'static str],
     /// The fault that shrinking tries in its place.
     pub weaker: Option<&'static Self>,
@@ -59,7 +57,7 @@ pub struct FaultSpec {
     pub is_momentary: bool,
     /// True if its nodes count against `down_max`.
     pub takes_nodes_down: bool,
-    /// True if it destroys synced data.
+    /// True if it destroys synced data. The entry itself must keep that to the nodes that a correct cluster can lose.
     pub destroys_data: bool,
     /// True if it drops the bytes that a partition has held back. It then also hits nodes that are paused or down.
     pub resets_connections: bool,
@@ -116,20 +114,6 @@ impl FaultSpec {
     /// Returns the name of its family.
     pub fn family_name(&self) -> &'static str {
         self.name.split_once(':').map_or(self.name, |it| it.0)
-    }
-
-    pub(super) fn kind(&self) -> FaultKind {
-        FaultKind {
-            name: self.event_name(),
-            end: (!self.is_momentary).then(|| OwnFault::named(self.event_name()).over),
-            includes: self.includes,
-            outage: self.outage,
-            takes_nodes_down: self.takes_nodes_down,
-            destroys_data: self.destroys_data,
-            needs_recovery: true,
-            evidence: self.evidence,
-            ..FaultKind::named(self.name)
-        }
     }
 }
 

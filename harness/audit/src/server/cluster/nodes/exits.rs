@@ -41,7 +41,7 @@ pub(super) struct Exits {
 
 impl Nodes {
     /// Handles the nodes that have exited although no fault killed or stopped them.
-    pub(super) fn poll_exits(&mut self, run: &mut RunContext) {
+    pub(crate) fn poll_exits(&mut self, run: &mut RunContext) {
         self.follow_logs(run);
         for node in self.ids() {
             let server = &mut self.servers[node.index()];

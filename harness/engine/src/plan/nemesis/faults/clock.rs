@@ -5,7 +5,7 @@ use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Varia
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
-use crate::plan::nemesis::targets::any;
+use crate::plan::nemesis::pick::any;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Clock,

@@ -2,14 +2,15 @@
 
 use super::kill::{Kills, RESTART, crash};
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
+use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT};
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, FamilyKind, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::node_names::NodeNames;
+use crate::plan::nemesis::pick::{all, any, majority, minority, one, primaries};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{all, any, majority, minority, one, primaries};
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Disk,

@@ -2,14 +2,16 @@
 
 use super::Package;
 use super::kill::RESTART;
-use crate::plan::nemesis::actions::{Action, Actions, Kind};
+use crate::plan::nemesis::actions::{Action, Actions};
 use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::node_names::NodeNames;
+use crate::plan::nemesis::pick::{minority, one, primaries};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{Targets, minority, one, primaries};
+use crate::plan::nemesis::targets::Targets;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::FullDisk,

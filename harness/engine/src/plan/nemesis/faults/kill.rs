@@ -5,14 +5,17 @@ use std::collections::BTreeSet;
 use tribunal_histories::NodeId;
 
 use super::Package;
-use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
+use crate::plan::nemesis::actions::{Action, Actions, ONE_NODE};
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
+use crate::plan::nemesis::fault::OutageKind;
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
-use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
+use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::node_names::NodeNames;
+use crate::plan::nemesis::pick::{all, majority, minority, one, primaries};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{Targets, all, majority, minority, one, primaries};
+use crate::plan::nemesis::targets::Targets;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Kill,

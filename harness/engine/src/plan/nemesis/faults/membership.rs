@@ -7,12 +7,13 @@ use tribunal_core::draw::Draw;
 use tribunal_histories::NodeSet;
 
 use super::Package;
-use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
+use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT};
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, FamilyKind, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, MemberChange, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::targets::Targets;
 
 pub const MEMBERSHIP: &str = "membership";

@@ -28,11 +28,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::mem::discriminant;
 
-use super::actions::{Actions, Kind};
+use super::actions::Actions;
 use super::context::NemesisContext;
 use super::family::{Family, FamilyKind};
 use super::fault::{DiskLoss, Fault, MemberChange, ServerFault};
 use super::fault_kind::FaultKind;
+use super::group::Kind;
 use super::node_names::NodeNames;
 
 /// The [cause](FaultKind::cause) of all faults that only make something late.

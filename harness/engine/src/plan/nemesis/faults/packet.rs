@@ -1,11 +1,12 @@
 //! Lost, duplicated, delayed and reordered messages.
 
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::actions::{Action, Actions, Kind};
+use crate::plan::nemesis::actions::{Action, Actions};
 use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, PacketRates};
 use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::node_names::NodeNames;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {

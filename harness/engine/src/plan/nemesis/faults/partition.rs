@@ -3,15 +3,18 @@
 use tribunal_histories::NodeId;
 
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
+use crate::plan::nemesis::actions::{Action, Actions, ONE_NODE};
 use crate::plan::nemesis::effect::Effect;
 use crate::plan::nemesis::family::{Family, FamilyKind, Plan, RoundContext, Variant};
+use crate::plan::nemesis::fault::OutageKind;
 use crate::plan::nemesis::fault::{Capability, Fault};
-use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
+use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::grudge::Grudge;
 use crate::plan::nemesis::node_names::NodeNames;
+use crate::plan::nemesis::pick::{minority, primaries};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{Targets, minority, primaries};
+use crate::plan::nemesis::targets::Targets;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Partition,

@@ -1,13 +1,16 @@
 //! Paused processes. In a search, this family also holds single threads.
 
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::actions::{Action, Actions, Kind, ONE_NODE};
+use crate::plan::nemesis::actions::{Action, Actions, ONE_NODE};
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, FamilyKind, PickNodes, Plan, RoundContext, Variant};
+use crate::plan::nemesis::fault::OutageKind;
 use crate::plan::nemesis::fault::{Capability, Fault};
-use crate::plan::nemesis::fault_kind::{FaultKind, OutageKind};
+use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
+use crate::plan::nemesis::pick::{all, majority, minority, one, primaries};
 use crate::plan::nemesis::shape::Shape;
-use crate::plan::nemesis::targets::{Targets, all, majority, minority, one, primaries};
+use crate::plan::nemesis::targets::Targets;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Pause,

@@ -10,15 +10,17 @@ use tribunal_histories::NodeId;
 use super::disk::POWER_FAILURE;
 use super::kill::RESTART;
 use super::{DELAY_CAUSE, Package};
-use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT, Kind};
+use crate::plan::nemesis::actions::{Action, Actions, FAMILY_WEIGHT};
 use crate::plan::nemesis::context::NemesisContext;
 use crate::plan::nemesis::family::{Family, FamilyKind, Plan, PlanRound, RoundContext, Variant};
 use crate::plan::nemesis::fault::{Capability, Fault, ServerFault};
 use crate::plan::nemesis::fault_kind::FaultKind;
+use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::own_fault::OwnFault;
+use crate::plan::nemesis::pick::{one, primaries, some};
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::nemesis::spec::{FaultSpec, Rounds, ServerFaults};
-use crate::plan::nemesis::targets::{Targets, one, primaries, some};
+use crate::plan::nemesis::targets::Targets;
 
 /// The [cause](FaultKind::cause) of graceful stops, which kept failures treat like restarts.
 pub const STOP: &str = "stop";
@@ -127,7 +129,17 @@ pub(in crate::plan::nemesis) fn reset_before_heal(
 
 impl Package for &'static FaultSpec {
     fn kind(&self, _: &Fault) -> FaultKind {
-        FaultSpec::kind(self)
+        FaultKind {
+            name: self.event_name(),
+            end: (!self.is_momentary).then(|| OwnFault::named(self.event_name()).over),
+            includes: self.includes,
+            outage: self.outage,
+            takes_nodes_down: self.takes_nodes_down,
+            destroys_data: self.destroys_data,
+            needs_recovery: true,
+            evidence: self.evidence,
+            ..FaultKind::named(self.name)
+        }
     }
 
     fn weaker(&self, fault: &Fault) -> Option<Fault> {

@@ -7,7 +7,8 @@ use crate::plan::nemesis::family::{Family, FamilyKind, Variant};
 use crate::plan::nemesis::fault::{Capability, DiskLoss, Fault};
 use crate::plan::nemesis::fault_kind::FaultKind;
 use crate::plan::nemesis::node_names::NodeNames;
-use crate::plan::nemesis::targets::{Targets, minority, one, primaries};
+use crate::plan::nemesis::pick::{minority, one, primaries};
+use crate::plan::nemesis::targets::Targets;
 
 pub(in crate::plan::nemesis) const FAMILY: Family = Family {
     kind: FamilyKind::Wipe,

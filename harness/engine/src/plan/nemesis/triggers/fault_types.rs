@@ -6,11 +6,12 @@
 use super::allowed::AllowedFaults;
 use crate::plan::ablation::Technique;
 use crate::plan::nemesis::FamilyKind;
+pub(super) use crate::plan::nemesis::actions::Action;
 use crate::plan::nemesis::actions::Actions;
-pub(super) use crate::plan::nemesis::actions::{Action, Kind};
 use crate::plan::nemesis::family::Family;
-use crate::plan::nemesis::fault_kind::OutageKind;
+use crate::plan::nemesis::fault::OutageKind;
 use crate::plan::nemesis::faults::disk::SLOW_DISK;
+pub(super) use crate::plan::nemesis::group::Kind;
 use crate::plan::nemesis::shape::Shape;
 
 #[derive(Clone, Copy, Debug)]

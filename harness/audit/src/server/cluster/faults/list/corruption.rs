@@ -1,6 +1,6 @@
 //! Damaged files, at one node or a minority. No cluster survives damage to all copies.
 
-use tribunal_engine::plan::nemesis::actions::Kind;
+use tribunal_engine::plan::nemesis::group::Kind;
 use tribunal_engine::plan::nemesis::{
     Capability, Effect, FaultSpec, POWER_FAILURE, RESTART, Rounds,
 };

@@ -1,7 +1,7 @@
 //! Graceful stops, and rolling upgrades: stops after which a node starts as its new version.
 
 use rustix::process::Signal;
-use tribunal_engine::plan::nemesis::actions::Kind;
+use tribunal_engine::plan::nemesis::group::Kind;
 use tribunal_engine::plan::nemesis::{
     self, Capability, FaultSpec, OutageKind, Rounds, Shape, Targets,
 };

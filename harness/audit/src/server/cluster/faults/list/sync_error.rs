@@ -1,6 +1,6 @@
 //! A sync that fails with `EIO`. At the end of the fault, the machine is rebooted.
 
-use tribunal_engine::plan::nemesis::actions::Kind;
+use tribunal_engine::plan::nemesis::group::Kind;
 use tribunal_engine::plan::nemesis::{
     Capability, DiskLoss, Effect, FaultSpec, POWER_FAILURE, RESTART, Rounds, Shape, Targets,
 };
