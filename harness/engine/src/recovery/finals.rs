@@ -179,7 +179,8 @@ impl Finals<'_> {
 
 fn unanswered(operation: &str, error: &Value) -> String {
     format!(
-        "at the end of a run, no client got an answer to `{operation}` ({}): a final operation may fail only if it is declared `refusable` and another one succeeds",
+        "at the end of a run, no client got an answer to `{operation}` ({}): a final operation may fail only if it is \
+         declared `refusable` and another one succeeds",
         text_of(error)
     )
 }

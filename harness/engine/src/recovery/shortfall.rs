@@ -196,11 +196,13 @@ impl Shortfall<'_> {
         let (operation, error) = (shown(kind), text_of(&telling.error));
         let text = if self.has_worked() {
             format!(
-                "`{operation}` did not succeed at the end of the run ({error}): waive that if it is expected, or raise faults.recovery_ms"
+                "`{operation}` did not succeed at the end of the run ({error}): waive that if it is expected, or \
+                 raise faults.recovery_ms"
             )
         } else {
             format!(
-                "`{operation}` did not succeed once in a whole run ({error}): check the client, which must answer `fail` if the subject lacks this operation"
+                "`{operation}` did not succeed once in a whole run ({error}): check the client, which must answer \
+                 `fail` if the subject lacks this operation"
             )
         };
 

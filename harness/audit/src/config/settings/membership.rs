@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tribunal_engine::plan::nemesis::Selection;
+use tribunal_engine::plan::nemesis::{FamilyKind, Selection, Targets};
 use tribunal_histories::NodeSet;
 
 use super::Settings;
@@ -85,10 +85,12 @@ impl Settings {
             .down_max
             .map_or(nodes, |it| it.among(nodes));
         for family in selection.families() {
-            let needed = match family.name {
-                "kill:all" | "pause:all" => nodes,
-                "kill:majority" | "pause:majority" => nodes / 2 + 1,
-                "membership:several" if self.first_members().len() < self.members_min() + 2 => {
+            let needed = match (family.kind, family.selected_targets()) {
+                (FamilyKind::Kill | FamilyKind::Pause, Some(Targets::All)) => nodes,
+                (FamilyKind::Kill | FamilyKind::Pause, Some(Targets::Majority)) => nodes / 2 + 1,
+                _ if family.name == "membership:several"
+                    && self.first_members().len() < self.members_min() + 2 =>
+                {
                     return Err("`membership:several` needs two more members than membership.min; lower that, or add nodes".to_owned());
                 }
                 _ => continue,

@@ -35,9 +35,9 @@ pub struct FaultSpec {
     pub event: Option<&'static str>,
     /// Its name in reports. An `s` makes it a plural.
     pub noun: &'static str,
-    /// What its family does, and which bugs that finds. `tribunal list faults` prints this.
+    /// The description of its family in `tribunal list faults`: the effect, and the bugs that it finds.
     pub about: &'static str,
-    /// What a runtime must be able to do. [`Capability::Disk`] gives the nodes simulated disks.
+    /// The capabilities that a runtime must have. [`Capability::Disk`] gives the nodes simulated disks.
     pub needs: &'static [Capability],
     pub rounds: Rounds,
     /// True if `--faults` accepts its single variants, such as `reset:one`.
