@@ -2,7 +2,7 @@
 # Builds the archive, its checksum and the Python wheel from one binary, and tests both outside the checkout.
 # usage: ci/release.sh [TARGET [DIRECTORY]]      (default: this machine, target/release-archives)
 #   TARGET    a target of Rust, or `linux` for both x86-64 and arm64; Linux also gets the files of the container image
-#   TRIBUNAL  a binary to pack, instead of `cargo build --profile dist`
+#   TRIBUNAL  a binary to pack, instead of `cargo build --release`
 # For another machine's TARGET, the archive has no man pages or completions, and nothing is tested.
 set -euo pipefail
 binary=${TRIBUNAL:+$(realpath "$TRIBUNAL")}
@@ -20,8 +20,8 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
 if [ -z "$binary" ] && [ "$target" = "$host" ]; then
-    cargo build --profile dist --locked --package tribunal
-    binary=${CARGO_TARGET_DIR:-target}/dist/tribunal
+    cargo build --release --locked --package tribunal
+    binary=${CARGO_TARGET_DIR:-target}/release/tribunal
 elif [ -z "$binary" ] && [ "$target" = aarch64-unknown-linux-gnu ] && [ -z "${CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER:-}" ] &&
     ci/arm64/setup.sh; then
     ci/arm64/cargo.sh build --profile dist --locked --package tribunal

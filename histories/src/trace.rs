@@ -186,7 +186,7 @@ impl Trace {
         Self::read_from(&mut input)
     }
 
-    /// Has no type parameter, so it is compiled once, and optimised whoever calls it.
+    /// Has no type parameter, so it is compiled only once.
     fn read_from(input: &mut dyn BufRead) -> Result<Self, TraceError> {
         let mut texts = input.lines();
         let first = texts.next().transpose()?.unwrap_or_default();
