@@ -48,11 +48,18 @@ enum Envelope<'a> {
     },
 }
 
+/// Returns whether a line of JSON has this word in quotes. That spares parsing each line with `"logger"` to look for `log`.
+fn has_string(line: &str, word: &str) -> bool {
+    let is_quoted =
+        |at: usize| line[..at].ends_with('"') && line[at + word.len()..].starts_with('"');
+    line.contains(word) && line.match_indices(word).any(|(at, _)| is_quoted(at))
+}
+
 impl<'a> Envelope<'a> {
     fn of(line: &'a str, keys: &[&'static str]) -> Option<Self> {
         if line.starts_with('{') {
-            keys.iter().find(|key| line.contains(**key))?;
-            let mut fields: Map<String, Value> = serde_json::from_str(line).ok()?;
+            keys.iter().find(|key| has_string(line, key))?;
+            let mut fields: Map<String, Value> = line.parse().ok()?;
             let key = keys
                 .iter()
                 .find(|key| fields.contains_key(**key) && !fields.contains_key("tribunal"))?;
