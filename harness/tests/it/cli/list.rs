@@ -1,4 +1,6 @@
 //! `tribunal list`.
+//!
+//! The expected entries cannot come from this process, in which other tests register their actors as protocols.
 
 use tribunal::cli::catalogue::SECTIONS;
 
@@ -15,15 +17,20 @@ fn json_lines(kind: &str) -> Vec<serde_json::Value> {
 
 #[test]
 fn every_kind_is_listed_for_people_and_for_programs() {
-    for section in SECTIONS {
-        let entries = section.entries();
+    let all = json_lines("");
+    let kinds = Vec::from_iter(all.chunk_by(|one, next| one["kind"] == next["kind"]));
+    let names = kinds.iter().map(|lines| &lines[0]["kind"]);
+    assert!(names.eq(SECTIONS.iter().map(|section| section.name)));
+
+    for (section, lines) in SECTIONS.iter().zip(kinds) {
+        assert_eq!(json_lines(section.name), lines);
+
         let ended = list(section.name).with(0);
-        let lines = json_lines(section.name);
-        assert_eq!(lines.len(), entries.len());
-        for (entry, line) in entries.iter().zip(lines) {
-            assert!(ended.out.lines().any(|line| line == entry.title()));
-            assert_eq!(line["name"], entry.name);
-            assert_eq!(line["kind"], section.name);
+        for line in lines {
+            let name = line["name"].as_str().unwrap().replace('_', "-");
+            let id = line["id"].as_str().map_or_default(|id| format!(" ({id})"));
+            let title = name + &id;
+            assert!(ended.out.lines().any(|it| it == title), "{title}");
         }
     }
 }
@@ -58,12 +65,6 @@ fn people_see_names_and_programs_see_codes() {
         let bugs = json_lines(&format!("bugs {name}"));
         assert_eq!(bugs[0]["protocol"][0], "multi_paxos");
     }
-}
-
-#[test]
-fn everything_is_listed_at_once() {
-    let all: usize = SECTIONS.iter().map(|section| section.entries().len()).sum();
-    assert_eq!(json_lines("").len(), all);
 }
 
 #[test]
