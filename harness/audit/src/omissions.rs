@@ -58,8 +58,12 @@ kinds! {
 
     /// A node that did not exit after its stop signal.
     STOP_TIMED_OUT = "stop-timed-out", None;
+    /// A node that failed again and again without a fault, and was restarted by its policy.
+    EXIT_UNEXPLAINED = "exit-unexplained", None;
     /// Acknowledged writes that no final read has checked.
     COMMITS_UNREAD = "commits-unread", Some(Topic::Operations);
+    /// A retry that got too old to be sent again before it was decided.
+    RETRY_UNDECIDED = "retry-undecided", Some(Topic::Operations);
     /// A key whose last read no replica answered.
     KEY_NOT_COMPARED = "key-not-compared", Some(Topic::Nodes);
     /// A kind of operation that never succeeded in a run.

@@ -52,7 +52,7 @@ impl Plan {
             None => {}
         }
 
-        for assignment in self.settings.assignments() {
+        for assignment in self.settings.assignments(seed) {
             parts.push(format!("--set {}", quoted(&assignment)));
         }
 
@@ -69,9 +69,8 @@ impl Plan {
         {
             parts.push("--level linearizable".to_owned());
         }
-        // A time limit would keep a warm run from extending itself.
-        let may_extend = self.search.shortens && Lineage::of(seed).warm_up().is_some();
-        parts.extend(flags.filter(|it| !(may_extend && it.starts_with("--time-limit"))));
+        // A time limit would keep the run from extending itself.
+        parts.extend(flags.filter(|it| !(self.may_extend() && it.starts_with("--time-limit"))));
         parts.extend(
             self.sql_isolation
                 .map(|it| format!("--isolation {}", quoted(it.keywords()))),

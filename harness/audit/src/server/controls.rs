@@ -16,7 +16,9 @@ pub enum Control {
     RepeatedWrite,
     /// A read returns an earlier result.
     StaleRead,
-    /// All nodes are down, so reads must fail. The three controls before it act between the audit and the client, and
+    /// A key that has not been updated for a while has no value.
+    OldKeysLost,
+    /// All nodes are down, so reads must fail. The four controls before it act between the audit and the client, and
     /// would be caught even if the client never asked a node.
     NodesDown,
     /// The group with this index does nothing: its nodes are killed before the first operation, and stay down.
@@ -24,13 +26,14 @@ pub enum Control {
 }
 
 impl Control {
-    /// The controls of every subject.
-    pub(super) const COMMON: [Self; 6] = [
+    /// The controls that are about no group.
+    pub(super) const COMMON: [Self; 7] = [
         Self::IgnoredSyncs,
         Self::OlderData,
         Self::DroppedWrite,
         Self::RepeatedWrite,
         Self::StaleRead,
+        Self::OldKeysLost,
         Self::NodesDown,
     ];
 

@@ -237,6 +237,18 @@ impl Rules {
     }
 }
 
+/// Returns whether the last of a node's exits is a failure that recurs without a fault. After the faults, the first may be
+/// due to a stale connection, and those before the node has served again to a dependency that is still recovering.
+pub(super) fn is_recurring(exits: &[Exit]) -> bool {
+    let is_unexplained = |exit: &Exit| match exit.period {
+        _ if exit.is_success => false,
+        Period::Setup => false,
+        Period::Faults => !exit.follows_fault,
+        Period::Recovery => !exit.follows_fault || exit.failed_starts == 0,
+    };
+    matches!(exits, [.., previous, last] if is_unexplained(previous) && is_unexplained(last))
+}
+
 /// Returns the status with which a node has crashed after its stop `signal`, if it has. `failures` are the statuses of its
 /// processes other than 0, outermost first.
 pub(super) fn crash_in_stop(

@@ -71,4 +71,8 @@ pub use crate::platform::namespaces::{TRIAL, has_disks, has_namespaces, inside, 
 pub use crate::platform::process::clock::has_clocks;
 
 /// The properties that every run checks, besides crashes and liveness. A verdict names them only if they are violated.
-pub const IMPLICIT_PROPERTIES: &[&str] = &[client::results::RESULTS, violations::MEMBERS];
+pub const IMPLICIT_PROPERTIES: &[&str] = &[
+    client::results::RESULTS,
+    violations::MEMBERS,
+    judge::duplicates::EXACTLY_ONCE,
+];

@@ -118,6 +118,10 @@ impl Subject for InRealTime {
         self.plan.repeat()
     }
 
+    fn drawn_parameters(&self, seed: u64) -> Vec<(String, String)> {
+        self.plan.drawn_parameters(seed)
+    }
+
     fn command(&self, seed: u64) -> String {
         self.plan.command(seed)
     }

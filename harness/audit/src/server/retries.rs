@@ -7,22 +7,22 @@
 //! | succeeds | reports a mismatch | fails, which is what a client sees if the first reply is lost |
 //! | succeeds | anything else | stays as it is, so a second effect is a violation |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::plan::declarations::{Declarations, Effect};
 use tribunal_engine::plan::generator::{Call, Invocation};
-use tribunal_engine::plan::workload::retries::{RETRIES_MAX, is_retried};
+use tribunal_engine::plan::workload::retries::{is_retried, without_serial};
+use tribunal_engine::recovery::{Ended, error_pattern};
 use tribunal_histories::{EventRecord, Kind, Process, Value};
-
-use super::client::is_mismatch;
 
 /// The most retries that a verdict lists.
 const LISTED_MAX: usize = 3;
 
-/// How many first attempts of a compare-and-set must get an error, and other updates must avoid it, before it counts as a
-/// mismatch. A refusal such as "not the leader" does not depend on the kind of update.
-const SAMPLES_MIN: usize = 12;
+/// The number of comparisons that must fail with one error before it counts as the reply to a mismatch.
+pub(crate) const MISMATCH_SAMPLES: usize = 2;
 
 /// The values of `{client}` and `{call}`. Both begin at 1, because many servers take 0 for none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,10 @@ struct Original {
     ids: Ids,
     /// The position of its completion in the history.
     completion: usize,
-    retries: u32,
+    /// When its first attempt ended.
+    ended_us: u64,
+    /// True if an attempt had an unknown outcome, and no later one has succeeded.
+    is_open: bool,
 }
 
 /// An attempt after the first that has ended.
@@ -79,32 +82,67 @@ pub(crate) struct Retries {
     calls: u64,
     /// For each thread, the number of clients that have stopped to wait for a retry, although they had a reply.
     retired: BTreeMap<usize, u64>,
-    /// By their functions, keys and arguments.
-    originals: BTreeMap<(&'static str, Value, Value), Original>,
-    /// For each busy thread, its ids and, for a retry, the position of the first completion.
-    in_flight: BTreeMap<usize, (Ids, Option<usize>)>,
+    originals: BTreeMap<Identity, Original>,
+    /// True once equal calls are new ones, apart from the one that is `resent`.
+    is_closed: bool,
+    resent: Option<Identity>,
+    attempts: u64,
+    /// Set once a retry that was overtaken has ended without an answer.
+    pub(crate) is_stuck: Arc<AtomicBool>,
+    /// For each busy thread, its attempt.
+    in_flight: BTreeMap<usize, InFlight>,
     pub(crate) ended: Vec<Retry>,
+    /// The retry that has ended last, as its client saw it.
+    pub(crate) last: Option<Ended>,
 }
 
-fn identity(call: &Call) -> (&'static str, Value, Value) {
+/// The function, the key and the argument of a call, with its serial number if it has one.
+type Identity = (&'static str, Value, Value);
+
+#[derive(Debug)]
+struct InFlight {
+    call: Call,
+    ids: Ids,
+    is_retry: bool,
+    /// The number of attempts before it.
+    order: u64,
+    /// True for a retry whose node has accepted a later update.
+    is_overtaken: bool,
+}
+
+fn identity(call: &Call) -> Identity {
     (call.function, call.key.clone(), call.value.clone())
+}
+
+/// Describes an update, as in `write x 5`.
+pub(crate) fn describe(call: &Call) -> String {
+    let call = without_serial(call);
+    let arguments = [call.key, call.value].into_iter().filter(|it| !it.is_nil());
+    let words = arguments.map(|it| it.as_name().map_or_else(|| it.to_string(), str::to_owned));
+    Vec::from_iter([call.function.to_owned()].into_iter().chain(words)).join(" ")
 }
 
 impl Retries {
     /// Begins an attempt on one of this many threads, and returns its ids.
     pub(crate) fn begin(&mut self, invocation: &Invocation, threads: usize) -> Ids {
-        let (thread, identity) = (invocation.thread, identity(&invocation.call));
-        let original = self.originals.remove(&identity);
-        if let Some(mut original) = original {
-            original.retries += 1;
-            if original.retries < RETRIES_MAX {
-                self.originals.insert(identity, original);
-            }
-        }
+        let identity = identity(&invocation.call);
+        let may_repeat = !self.is_closed || self.resent.take_if(|it| *it == identity).is_some();
+        let original = self
+            .originals
+            .get(&identity)
+            .filter(|_| may_repeat)
+            .copied();
 
         let ids = original.map_or_else(|| self.new_ids(invocation, threads), |it| it.ids);
-        let completion = original.map(|it| it.completion);
-        self.in_flight.insert(thread, (ids, completion));
+        let attempt = InFlight {
+            call: invocation.call.clone(),
+            ids,
+            is_retry: original.is_some(),
+            order: self.attempts,
+            is_overtaken: false,
+        };
+        self.attempts += 1;
+        self.in_flight.insert(invocation.thread, attempt);
         ids
     }
 
@@ -118,56 +156,105 @@ impl Retries {
         }
     }
 
-    /// Makes all later calls new ones.
+    /// Makes all later calls new ones, unless they are [resent](Self::resend).
     pub(crate) fn close(&mut self) {
-        self.originals.clear();
+        self.is_closed = true;
+    }
+
+    /// Lists the updates that still lack an answer, each with the end of its first attempt, the oldest first.
+    pub(crate) fn open(&self) -> Vec<(u64, Call)> {
+        let open = self.originals.iter().filter(|it| it.1.is_open);
+        let mut open = Vec::from_iter(open.map(|((function, key, value), it)| {
+            (it.ended_us, Call::new(function, key.clone(), value.clone()))
+        }));
+        open.sort_by_key(|it| it.0);
+        open
+    }
+
+    /// Makes the next call that equals this one its retry.
+    pub(crate) fn resend(&mut self, call: &Call) {
+        self.resent = Some(identity(call));
+    }
+
+    /// Lists the keys on which the retry of a comparison has failed.
+    pub(crate) fn keys_of_failed_comparisons(
+        &self,
+        declarations: Declarations,
+        events: &[EventRecord],
+    ) -> BTreeSet<Value> {
+        let failed = self
+            .ended
+            .iter()
+            .filter(|it| it.failed_comparison(declarations, events).is_some());
+        failed.map(|it| it.key.clone()).collect()
     }
 
     /// Returns whether the attempt on a thread is not the first.
     pub(crate) fn is_retry(&self, thread: usize) -> bool {
-        self.in_flight.get(&thread).is_some_and(|it| it.1.is_some())
+        self.in_flight.get(&thread).is_some_and(|it| it.is_retry)
     }
 
-    /// Ends a first attempt, whose completion has this position in the history.
+    /// Records that the node of a thread has accepted its update. `is_beside` selects the other threads of that node.
+    pub(crate) fn overtake(&mut self, thread: usize, is_beside: impl Fn(usize) -> bool) {
+        let order = self.in_flight.get(&thread).map_or(0, |it| it.order);
+        for (other, attempt) in &mut self.in_flight {
+            attempt.is_overtaken |= attempt.is_retry && attempt.order < order && is_beside(*other);
+        }
+    }
+
+    /// Returns whether a retry may be stuck. A restart or another leader would free it, so faults must wait.
+    pub(crate) fn may_be_stuck(&self) -> bool {
+        self.is_stuck.load(Ordering::Relaxed) || self.in_flight.values().any(|it| it.is_overtaken)
+    }
+
+    /// Ends the first attempt on a thread, whose completion has this position in the history.
     pub(crate) fn end_first(
         &mut self,
         declarations: Declarations,
-        operation: &Invocation,
+        thread: usize,
         kind: Kind,
-        completion: usize,
+        (completion, ended_us): (usize, u64),
     ) {
-        let Invocation { thread, call, .. } = operation;
-        let Some((ids, _)) = self.in_flight.remove(thread) else {
+        let Some(InFlight { call, ids, .. }) = self.in_flight.remove(&thread) else {
             return;
         };
-        if !is_retried(declarations, call, kind) {
+        if !is_retried(declarations, &call, kind) {
             return;
         }
 
         // A client that waits for a reply makes no further calls. After an unknown outcome, it has a new number anyway.
-        *self.retired.entry(*thread).or_default() += u64::from(kind == Kind::Ok);
+        *self.retired.entry(thread).or_default() += u64::from(kind == Kind::Ok);
         let original = Original {
             ids,
             completion,
-            retries: 0,
+            ended_us,
+            is_open: kind == Kind::Info,
         };
-        self.originals.insert(identity(call), original);
+        self.originals.insert(identity(&call), original);
     }
 
-    pub(crate) fn end_retry(&mut self, operation: &Invocation, attempt: Attempt) {
-        let Invocation { thread, call, .. } = operation;
-        let Some((_, Some(completion))) = self.in_flight.remove(thread) else {
+    pub(crate) fn end_retry(&mut self, thread: usize, attempt: Attempt) {
+        let Some(InFlight {
+            call, is_overtaken, ..
+        }) = self.in_flight.remove(&thread)
+        else {
             return;
         };
+        let is_stuck = is_overtaken && attempt.reply == Reply::Unknown;
+        self.is_stuck.fetch_or(is_stuck, Ordering::Relaxed);
 
-        let arguments = [&call.key, &call.value]
-            .into_iter()
-            .filter(|it| !it.is_nil());
-        let words = arguments.map(|it| it.as_name().map_or_else(|| it.to_string(), str::to_owned));
+        let original = self.originals.get_mut(&identity(&call));
+        let original = original.expect("a retry has a first attempt");
+        match attempt.reply {
+            Reply::Result(_) => original.is_open = false,
+            Reply::Unknown => original.is_open = true,
+            Reply::Failure(_) | Reply::Mismatch(_) => {}
+        }
+
         self.ended.push(Retry {
-            completion,
-            request: format!("{} {}", call.function, Vec::from_iter(words).join(" ")),
-            key: call.key.clone(),
+            completion: original.completion,
+            request: describe(&call),
+            key: call.key,
             attempt,
             overturned_ns: None,
         });
@@ -179,76 +266,61 @@ impl Retry {
     pub(crate) fn is_answered(&self) -> bool {
         matches!(self.attempt.reply, Reply::Result(_) | Reply::Mismatch(_))
     }
+
+    /// Returns its error, if it repeats a compare-and-set and has failed.
+    fn failed_comparison(
+        &self,
+        declarations: Declarations,
+        events: &[EventRecord],
+    ) -> Option<&Value> {
+        let effect = declarations
+            .of(&events.get(self.completion)?.function)
+            .effect;
+        match &self.attempt.reply {
+            Reply::Failure(error) if effect == Effect::CompareAndSet => Some(error),
+            _ => None,
+        }
+    }
 }
 
-/// Tells the retries whose comparison has failed from those that were refused. Either the error says so, or the run has
-/// shown that only comparisons get it, and only if their values differ. `hits_equal_values` checks the latter for the
-/// failures that its argument selects.
+/// Tells the retries whose comparison has failed from those that were refused. The reply to a mismatch is the one that the
+/// run got for comparisons such as `cas 7 7`, which expect a value that nobody has written, and for no other operation.
 pub(crate) fn find_mismatches(
     declarations: Declarations,
     events: &[EventRecord],
     retries: &mut [Retry],
-    hits_equal_values: impl Fn(&dyn Fn(&EventRecord) -> bool) -> bool,
 ) {
-    let effect = |event: &EventRecord| declarations.of(&event.function).effect;
-    let shape = |error: &Value| {
-        error
-            .to_string()
-            .replace(|it: char| it.is_ascii_digit(), "")
-    };
-
-    // For each error, how many comparisons and how many other operations have got it.
-    let (mut counts, mut other_updates) = (BTreeMap::<_, [usize; 2]>::new(), 0);
-    for end in events
-        .iter()
-        .filter(|it| it.kind != Kind::Invoke && it.process != Process::Nemesis)
-    {
-        let is_other = effect(end) != Effect::CompareAndSet;
-        other_updates += usize::from(is_other && !declarations.of(&end.function).never_updates());
-        if end.kind == Kind::Fail {
-            counts.entry(shape(&end.error)).or_default()[usize::from(is_other)] += 1;
+    let (mut samples, mut refusals) = (BTreeMap::<_, usize>::new(), BTreeSet::new());
+    for end in events.iter().filter(|it| it.kind == Kind::Fail) {
+        let pattern = error_pattern(&end.error);
+        if declarations.of(&end.function).effect != Effect::CompareAndSet {
+            refusals.insert(pattern);
+        } else if matches!(end.value.as_items(), Some([old, new]) if old == new) {
+            *samples.entry(pattern).or_default() += 1;
         }
     }
+    for retry in retries.iter() {
+        if let (Reply::Failure(error), None) = (
+            &retry.attempt.reply,
+            retry.failed_comparison(declarations, events),
+        ) {
+            refusals.insert(error_pattern(error));
+        }
+    }
+    samples.retain(|pattern, count| *count >= MISMATCH_SAMPLES && !refusals.contains(pattern));
 
-    let mut are_shown = BTreeMap::new();
     for retry in retries {
-        let is_comparison = events.get(retry.completion).map(effect) == Some(Effect::CompareAndSet);
-        if is_comparison && let Reply::Failure(error) = &retry.attempt.reply {
-            let kind = shape(error);
-            let is_shown = || {
-                let [comparisons, others] = counts.get(&kind).copied().unwrap_or_default();
-                comparisons.min(other_updates) >= SAMPLES_MIN
-                    && others == 0
-                    && !hits_equal_values(&|end| shape(&end.error) == kind)
-            };
-            if error.as_name().is_some_and(is_mismatch)
-                || *are_shown.entry(kind.clone()).or_insert_with(is_shown)
-            {
-                retry.attempt.reply = Reply::Mismatch(error.clone());
-            }
+        if let Some(error) = retry.failed_comparison(declarations, events)
+            && samples.contains_key(&error_pattern(error))
+        {
+            retry.attempt.reply = Reply::Mismatch(error.clone());
         }
     }
 }
 
-/// Lists the updates of a run that could not be retried, because their calls do not differ by a value.
-pub(crate) fn not_retried(declarations: Declarations, events: &[EventRecord]) -> Vec<String> {
-    let mut values = BTreeMap::<&str, Vec<&Value>>::new();
-    for call in events
-        .iter()
-        .filter(|it| it.kind == Kind::Invoke && it.process != Process::Nemesis)
-    {
-        if declarations.of(&call.function).is_update(&call.value) {
-            values.entry(&call.function).or_default().push(&call.value);
-        }
-    }
-
-    values.retain(|_, all| all.len() > 1 && all.iter().all(|it| *it == all[0]));
-    values.into_keys().map(str::to_owned).collect()
-}
-
-/// Gives each retried operation the outcome of all its attempts. The number of events before any time stays the same,
-/// once all retries have ended.
-pub(crate) fn merge(events: &mut Vec<EventRecord>, retries: &mut [Retry]) {
+/// Gives each retried operation the outcome of all its attempts. That moves completions, so `marks` are positions in the
+/// history that must stay between the same other events.
+pub(crate) fn merge(events: &mut Vec<EventRecord>, retries: &mut [Retry], marks: &mut [usize]) {
     let mut later = Vec::new();
     for retry in retries {
         let mut earlier = events.iter().take(retry.completion).rev();
@@ -276,6 +348,9 @@ pub(crate) fn merge(events: &mut Vec<EventRecord>, retries: &mut [Retry]) {
 
     // Such a client has made no other call, so its completion can move. Among equal times it goes last, which claims least.
     later.sort_unstable();
+    for mark in marks.iter_mut() {
+        *mark -= later.partition_point(|it| it < mark);
+    }
     let moved = Vec::from_iter(later.into_iter().rev().map(|it| events.remove(it)));
     for end in moved {
         let is_earlier =
@@ -284,7 +359,11 @@ pub(crate) fn merge(events: &mut Vec<EventRecord>, retries: &mut [Retry]) {
         let faults = events[position..]
             .iter()
             .take_while(|it| it.time_ns < end.time_ns);
-        events.insert(position + faults.count(), end);
+        let position = position + faults.count();
+        events.insert(position, end);
+        for mark in marks.iter_mut().filter(|it| position <= **it) {
+            *mark += 1;
+        }
     }
 }
 
@@ -343,7 +422,7 @@ mod tests {
             .unwrap();
         let (mut retries, again) = (Retries::default(), write(1, 1, value));
         let ids = retries.begin(&write(0, 0, value), 2);
-        retries.end_first(kv(), &write(0, 0, value), first, 1);
+        retries.end_first(kv(), 0, first, (1, 0));
 
         assert_eq!(retries.begin(&again, 2), ids);
         let attempt = Attempt {
@@ -351,7 +430,7 @@ mod tests {
             ended_ns: 5,
             reply,
         };
-        retries.end_retry(&again, attempt);
+        retries.end_retry(1, attempt);
 
         let records = [
             (0, Kind::Invoke),
@@ -374,7 +453,7 @@ mod tests {
                         )
                     }),
             );
-        merge(&mut events, &mut retries.ended);
+        merge(&mut events, &mut retries.ended, &mut []);
         Vec::from_iter(
             events[1..]
                 .iter()
@@ -417,17 +496,19 @@ mod tests {
         }
     }
 
-    /// Returns whether a retry that fails with an error is a mismatch, after so many writes and comparisons have got it.
+    /// Returns whether a retry that fails with "mismatch" is taken for one, after so many writes and comparisons that must
+    /// fail have got an error.
     fn is_taken_for_mismatch(error: &str, writes: usize, comparisons: usize) -> bool {
-        let end = |function, kind| EventRecord {
+        let end = |function, kind, old: i64| EventRecord {
             error: Value::text(error),
+            value: Value::list([Value::Int(old), Value::Int(7)]),
             ..EventRecord::new(Process::Client(0), kind, function, Value::Nil, Value::Nil)
         };
         let events = [
-            vec![end("cas", Kind::Ok)],
-            vec![end("write", Kind::Ok); 20],
-            vec![end("write", Kind::Fail); writes],
-            vec![end("cas", Kind::Fail); comparisons],
+            vec![end("cas", Kind::Ok, 1)],
+            vec![end("cas", Kind::Fail, 1); 20],
+            vec![end("write", Kind::Fail, 1); writes],
+            vec![end("cas", Kind::Fail, 7); comparisons],
         ];
         let mut retries = [Retry {
             completion: 0,
@@ -436,22 +517,73 @@ mod tests {
             attempt: Attempt {
                 node: String::new(),
                 ended_ns: 0,
-                reply: Reply::Failure(Value::text(error)),
+                reply: Reply::Failure(Value::text("mismatch")),
             },
             overturned_ns: None,
         }];
 
-        find_mismatches(kv(), &events.concat(), &mut retries, |_| false);
+        find_mismatches(kv(), &events.concat(), &mut retries);
         retries[0].is_answered()
     }
 
     #[test]
-    fn a_mismatch_is_known_by_its_words_or_by_who_gets_it() {
-        assert!(is_taken_for_mismatch("MISMATCH", 0, 0));
-        assert!(is_taken_for_mismatch("no", 0, 20));
-        assert!(!is_taken_for_mismatch("no", 0, 3));
-        assert!(!is_taken_for_mismatch("no", 1, 20));
-        assert!(!is_taken_for_mismatch("term mismatch", 0, 0));
+    fn a_mismatch_is_known_by_a_comparison_that_must_fail() {
+        assert!(is_taken_for_mismatch("mismatch", 0, 2));
+        assert!(!is_taken_for_mismatch("mismatch", 0, 1));
+        assert!(!is_taken_for_mismatch("mismatch", 1, 2));
+        assert!(!is_taken_for_mismatch("conflict", 0, 2));
+    }
+
+    #[test]
+    fn an_update_is_open_until_a_retry_succeeds() {
+        let (mut retries, operation) = (Retries::default(), write(0, 0, 1));
+        let ids = retries.begin(&operation, 1);
+        retries.end_first(kv(), 0, Kind::Info, (1, 9));
+        retries.close();
+        assert_ne!(retries.begin(&operation, 1), ids);
+
+        for (reply, open) in [(Reply::Unknown, 1), (Reply::Result(Value::Nil), 0)] {
+            retries.resend(&operation.call);
+            assert_eq!(retries.begin(&operation, 1), ids);
+            let (node, ended_ns) = (String::new(), 0);
+            retries.end_retry(
+                0,
+                Attempt {
+                    node,
+                    ended_ns,
+                    reply,
+                },
+            );
+            assert_eq!(retries.open().len(), open);
+        }
+    }
+
+    #[test]
+    fn a_retry_is_stuck_if_a_later_update_overtakes_it_and_it_gets_no_answer() {
+        for (is_beside, reply, is_stuck) in [
+            (true, Reply::Unknown, true),
+            (true, Reply::Result(Value::Nil), false),
+            (false, Reply::Unknown, false),
+        ] {
+            let mut retries = Retries::default();
+            retries.begin(&write(0, 0, 1), 2);
+            retries.end_first(kv(), 0, Kind::Info, (1, 0));
+            retries.begin(&write(0, 2, 1), 2);
+            retries.begin(&write(1, 1, 2), 2);
+
+            retries.overtake(1, |_| is_beside);
+            assert_eq!(retries.may_be_stuck(), is_beside);
+            let (node, ended_ns) = (String::new(), 0);
+            retries.end_retry(
+                0,
+                Attempt {
+                    node,
+                    ended_ns,
+                    reply,
+                },
+            );
+            assert_eq!(retries.may_be_stuck(), is_stuck);
+        }
     }
 
     #[test]
@@ -460,7 +592,7 @@ mod tests {
         for value in 1..200 {
             let operation = write(0, 0, value);
             let ids = retries.begin(&operation, 2);
-            retries.end_first(kv(), &operation, Kind::Ok, 0);
+            retries.end_first(kv(), 0, Kind::Ok, (0, 0));
 
             assert!(!waiting.contains(&ids.client) && ids.client % 2 == 1);
             waiting.extend(is_retried(kv(), &operation.call, Kind::Ok).then_some(ids.client));

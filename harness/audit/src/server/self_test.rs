@@ -177,7 +177,10 @@ impl Plan {
             .filter(|index| settings.groups.len() > 1 && is_background(&settings.groups[*index]));
 
         let idle = groups.map(Control::IdleGroup);
-        Control::COMMON.into_iter().chain(idle).collect()
+        let has_keys = self.has_clients() && self.workload.model == "kv";
+        let common = Control::COMMON.into_iter();
+        let common = common.filter(|it| has_keys || *it != Control::OldKeysLost);
+        common.chain(idle).collect()
     }
 
     /// Returns the name of the group that a control is about, if it is about one.

@@ -15,14 +15,13 @@ use tribunal_engine::subject::{
 use tribunal_engine::util::deadline::delayed;
 use tribunal_histories::{History, NodeId};
 
-use super::client::results::RESULTS;
+use super::IMPLICIT_PROPERTIES;
 use super::cluster::Cluster;
 use super::cluster::server_faults;
 use super::ended_run::EndedRun;
 use super::judge::{check_again, judge, unfinished};
 use super::plan::Plan;
 use super::plugins::model::UNNAMED;
-use super::violations::MEMBERS;
 use crate::ending::{CHECKING_GRACE, STOPPED, cut_short, logs_in};
 use crate::interference::Interference;
 use crate::world::RunInput;
@@ -178,6 +177,10 @@ impl Subject for Plan {
         self.observe_with(seed, None, stop)
     }
 
+    fn drawn_parameters(&self, seed: u64) -> Vec<(String, String)> {
+        self.settings.drawn_parameters(seed)
+    }
+
     fn command(&self, seed: u64) -> String {
         self.command_line(seed)
     }
@@ -213,7 +216,7 @@ impl Subject for Plan {
             && Promise::is_shown_by_check(self.level.as_ref(), &run.verdict)
             && !self.settings.tables.checker.contains_key(&run.violated)
             && matches!(Violated::named(&run.violated), Violated::Checker(_))
-            && ![RESULTS, MEMBERS].contains(&&*run.violated)
+            && !IMPLICIT_PROPERTIES.contains(&&*run.violated)
             && self
                 .settings
                 .tables

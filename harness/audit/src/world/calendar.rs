@@ -101,7 +101,7 @@ impl<E: Subject> InVirtualTime<E> {
     /// Starts the system without faults. An error is due to this machine, or to `stop`.
     fn service(&self, stop: &dyn Fn() -> bool) -> Result<Service, String> {
         let _span = log::enter_run(0);
-        if !matches!(*self.lock_fresh_copy(), FreshCopy::Absent) {
+        if self.fresh_copies.is_some() {
             let recipe = self.recipe(0, &Extras::default())?;
             let (copy, ending) = examine_fresh_copy(&recipe, &self.fresh_folder(), stop)?;
             return Ok(Service::of_copy(copy, ending.as_ref()));
@@ -155,7 +155,7 @@ pub fn choose_date<E: Subject>(
 
     let date = best.as_ref().map_or(candidates[0], |it| it.0);
     if let Some((_, service)) = best {
-        *worlds[0].lock_fresh_copy() = service.fresh_copy;
+        worlds[0].with_fresh_copy(worlds[0].drawn_parameters(0), |it| *it = service.fresh_copy);
     }
     for world in worlds {
         world.input.date = date;

@@ -89,7 +89,7 @@ pub struct InnerRun {
     pub(super) warm: Option<u64>,
     /// The number of clients, if a script needs another than the audit has.
     pub clients: Option<usize>,
-    /// The parameters of the subject file that a replay overrides.
+    /// The parameters of the subject file that the seed has drawn, and those that a replay overrides.
     pub parameters: Vec<(String, String)>,
     /// The folder of the finished world, if this process judges.
     pub finished_dir: Option<String>,

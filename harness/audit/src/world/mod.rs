@@ -30,9 +30,10 @@ mod trial;
 mod value_probe;
 mod versions;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -128,6 +129,8 @@ impl AuditInput {
     }
 }
 
+type FreshCopies = BTreeMap<Vec<(String, String)>, FreshCopy>;
+
 /// A plan whose runs each have their own world.
 #[derive(Clone, Debug)]
 pub struct InVirtualTime<E> {
@@ -148,7 +151,8 @@ pub struct InVirtualTime<E> {
     corpus: Option<Arc<Corpus>>,
     /// The number of scripts that may run at a time.
     jobs: usize,
-    fresh_copy: Arc<Mutex<FreshCopy>>,
+    /// The fresh copies that have been examined, by the values of their parameters. `None` if the plan needs none.
+    fresh_copies: Option<Arc<Mutex<FreshCopies>>>,
     value_limit: ValueLimit,
     /// The result of its probe.
     probed: Arc<OnceLock<Probed>>,
@@ -180,11 +184,7 @@ pub fn in_virtual_time<E: JudgedApart>(
 ) -> Vec<InVirtualTime<E>> {
     let workloads = Vec::from_iter(plans.iter().map(|it| it.describe().workload().name));
     let in_world = |(index, plan): (usize, E)| InVirtualTime {
-        fresh_copy: Arc::new(Mutex::new(if plan.has_copies() {
-            FreshCopy::Pending
-        } else {
-            FreshCopy::Absent
-        })),
+        fresh_copies: plan.has_copies().then(Arc::default),
         call_budget: plan.call_budget(),
         arguments: plan.leading_arguments().to_vec(),
         value_limit: plan.value_limit(),
@@ -338,19 +338,28 @@ impl<E: Subject> InVirtualTime<E> {
         self.folder.join(format!("fresh-{}", self.index))
     }
 
-    fn lock_fresh_copy(&self) -> MutexGuard<'_, FreshCopy> {
-        self.fresh_copy
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    /// Calls a function with the fresh copy that has these parameters. No other run gets any copy meanwhile.
+    fn with_fresh_copy<T>(
+        &self,
+        parameters: Vec<(String, String)>,
+        visit: impl FnOnce(&mut FreshCopy) -> T,
+    ) -> T {
+        let Some(copies) = &self.fresh_copies else {
+            return visit(&mut FreshCopy::Absent);
+        };
+        let mut copies = copies.lock().unwrap_or_else(PoisonError::into_inner);
+        let copy = copies.entry(parameters);
+        visit(copy.or_insert(FreshCopy::Pending))
     }
 
     /// Returns what a fresh copy has shown. The first run that asks examines it, and the others wait for that.
     fn fresh_copy(&self, recipe: &Recipe, stop: &dyn Fn() -> bool) -> Result<FreshCopy, String> {
-        let mut copy = self.lock_fresh_copy();
-        if matches!(*copy, FreshCopy::Pending) {
-            (*copy, _) = examine_fresh_copy(recipe, &self.fresh_folder(), stop)?;
-        }
-        Ok(copy.clone())
+        self.with_fresh_copy(recipe.parameters().to_vec(), |copy| {
+            if matches!(copy, FreshCopy::Pending) {
+                (*copy, _) = examine_fresh_copy(recipe, &self.fresh_folder(), stop)?;
+            }
+            Ok(copy.clone())
+        })
     }
 
     /// Runs a seed in its own folder.
@@ -370,6 +379,7 @@ impl<E: Subject> InVirtualTime<E> {
             seed: lineage.root,
             warm: is_warm.then_some(0),
             clients: extras.script.and_then(|it| it.0.clients),
+            parameters: self.plan.parameters_of(seed, extras.script.map(|it| it.0)),
             ..InnerRun::default()
         };
         let limit = if is_warm {
@@ -452,6 +462,7 @@ impl<E: Subject> InVirtualTime<E> {
         let probed = self.probed.get().filter(|_| needs_limit);
         run.evidence
             .omit_all(probed.and_then(|it| it.symptom.clone()));
+        run.evidence.count_parameters(recipe.parameters());
         run.feedback.work = cpu::work(&recipe, script);
         run.feedback.has_failed = run.outcomes.verdict.answer() == Answer::Invalid;
 
@@ -494,6 +505,10 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn corpus(&self) -> Corpus {
         self.corpus.as_deref().cloned().unwrap_or_default()
+    }
+
+    fn drawn_parameters(&self, seed: u64) -> Vec<(String, String)> {
+        self.plan.drawn_parameters(seed)
     }
 
     fn command(&self, seed: u64) -> String {

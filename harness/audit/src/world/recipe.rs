@@ -267,6 +267,11 @@ impl Recipe {
         }
     }
 
+    /// Returns the values that the run has in place of the subject file's.
+    pub(super) fn parameters(&self) -> &[(String, String)] {
+        &self.run.parameters
+    }
+
     /// Returns whether the run begins with a warm-up.
     pub(super) fn is_warm(&self) -> bool {
         self.run.warm.is_some()

@@ -254,11 +254,11 @@ impl Playback {
 /// Returns the operations of a run as its clients were given them, so that a script starts the clients at the same times.
 fn operations_of(log: &RunLog, healed_after: usize, concurrency: usize) -> Vec<ScriptedOperation> {
     let mut calls = BTreeMap::<_, VecDeque<_>>::new();
-    for (order, (process, at_us)) in log.calls().iter().enumerate() {
+    for (order, (process, at_us, numbered)) in log.calls().iter().enumerate() {
         calls
             .entry(*process)
             .or_default()
-            .push_back((*at_us, order));
+            .push_back((*at_us, order, numbered.as_ref()));
     }
 
     let retries = log.retries().iter();
@@ -272,14 +272,14 @@ fn operations_of(log: &RunLog, healed_after: usize, concurrency: usize) -> Vec<S
             .get_mut(&process)
             .and_then(VecDeque::pop_front)
             .filter(|_| !is_last);
-        let (at_us, order) =
-            called.unwrap_or((event.time_ns.unwrap_or_default() / 1_000, usize::MAX));
+        let (at_us, order, numbered) =
+            called.unwrap_or((event.time_ns.unwrap_or_default() / 1_000, usize::MAX, None));
         let operation = ScriptedOperation {
             at_us,
             thread: process as usize % concurrency,
             function: event.function.to_string(),
             key: event.key.clone(),
-            value: event.value.clone(),
+            value: numbered.unwrap_or(&event.value).clone(),
             is_last,
         };
         operations.push((order, operation));
@@ -405,6 +405,7 @@ impl RunInput {
             has_tcp_timers: machines.has_tcp_timers,
             warm_up,
             clients: given.and_then(|it| it.clients),
+            parameters: given.map_or_default(|it| it.parameters.clone()),
             lasts_us: given.map_or(Some(0), |it| it.lasts_us),
             ..script_of(log, driven, concurrency, &self.playback)
         };
@@ -432,8 +433,8 @@ mod tests {
     #[test]
     fn an_operation_whose_client_has_to_start_keeps_the_time_of_its_call() {
         let mut log = RunLog::new(false);
-        log.note_call(8, 100);
-        log.note_call(0, 100);
+        log.note_call(8, 100, None);
+        log.note_call(0, 100, None);
         for (process, at_ns) in [(0, 100_000), (8, 900_000)] {
             log.now_ns = Some(at_ns);
             log.invoke(process, &Call::new("read", Value::Nil, Value::Nil));

@@ -91,7 +91,7 @@ impl<E: Subject> InVirtualTime<E> {
         let observed = self.run_with(seed, Extras::default(), stop);
         FirstRun {
             observed,
-            fresh_copy: self.lock_fresh_copy().clone(),
+            fresh_copy: self.with_fresh_copy(self.drawn_parameters(seed), |it| it.clone()),
         }
     }
 
@@ -152,8 +152,10 @@ impl<E: Subject> InVirtualTime<E> {
 
     /// Keeps a run until the run of its seed is asked for.
     pub fn keep(&self, run: FirstRun) {
+        self.with_fresh_copy(self.drawn_parameters(run.observed.outcomes.seed), |it| {
+            *it = run.fresh_copy
+        });
         *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.observed);
-        *self.lock_fresh_copy() = run.fresh_copy;
     }
 }
 

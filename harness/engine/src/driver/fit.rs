@@ -75,16 +75,20 @@ pub(super) fn fit(
         )));
     }
 
-    let script = entry
-        .script
-        .clone()
-        .map(|it| it.resolved(description.server_faults));
+    let parameters = other_parameters(entry, subject);
+    let script = entry.script.clone().map(|it| Script {
+        parameters: parameters.clone(),
+        ..it.resolved(description.server_faults)
+    });
     let mut fit = Fit {
         plan,
         script: script.clone(),
         caveat: file.and_then(|it| other_flag(entry, it)),
     };
     let Some(script) = &script else {
+        if let Some((name, value)) = parameters.first() {
+            return Err(Obstacle::NotSelected(format!("--set {name}={value}")));
+        }
         if let Some(faults) = entry.faults.as_ref().filter(|it| !it.0.is_empty())
             && !description.has_faults
         {
@@ -120,6 +124,19 @@ fn other_flag(entry: &Regression, file: &SubjectFile) -> Option<Obstacle> {
         let is_same = value.as_deref() == Some(recorded.trim_matches('\''));
         (!is_same).then(|| Obstacle::NotSelected(format!("--{flag} {recorded}")))
     })
+}
+
+/// Lists the parameters that the entry was found with, as far as its seed now takes other values from their lists.
+fn other_parameters(entry: &Regression, subject: &dyn Subject) -> Vec<(String, String)> {
+    // A value is quoted together with its name, and the last one counts.
+    let command = entry.command.replace(" --set '", " --set ");
+    let drawn = subject.drawn_parameters(entry.seed).into_iter();
+    let other = drawn.filter_map(|(name, value)| {
+        let (_, rest) = command.rsplit_once(&format!(" --set {name}="))?;
+        let then = rest.split(" --").next()?.trim_end_matches('\'');
+        (then != value).then(|| (name, then.to_owned()))
+    });
+    other.collect()
 }
 
 /// Returns the index of the subject with the entry's setup, or else with its workload.

@@ -15,7 +15,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 
 pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::isolation::IsolationLevels;
-use crate::judge::obligation::{Counts, Scope};
+use crate::judge::obligation::{Counts, Obligation, Scope};
 use crate::judge::omission::Kind;
 use crate::judge::omission::kinds::{
     ERROR_NOT_LISTED, ERROR_TOOK_EFFECT, FINAL_OPERATION_FAILED, NOT_DEFINITE, SCHEDULE_INCOMPLETE,
@@ -85,6 +85,14 @@ pub struct Evidence {
 read_once!(Evidence);
 
 impl Evidence {
+    /// Records the values that a run has taken from the lists of parameters.
+    pub fn count_parameters(&mut self, parameters: &[(String, String)]) {
+        for (name, value) in parameters {
+            let assignment = format!("{name}={value}");
+            self.counts.add(Obligation::Parameter { assignment }, 1);
+        }
+    }
+
     /// Adds to the count of an effect. A count of 0 records that the effect was measured.
     pub fn count(&mut self, effect: Effect, count: u64) {
         *self.effects.entry(effect).or_default() += count;

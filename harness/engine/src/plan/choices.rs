@@ -26,6 +26,8 @@ const LARGE_VALUES: Period = Period { every: 5, first: 3 };
 const LOCK_HOLDS: Period = Period { every: 5, first: 1 };
 /// Counted among the rotations of a block. The first ones alternate with runs of single families, so they need all.
 const NARROW_ROTATION: Period = Period { every: 4, first: 3 };
+/// Counted among the runs of the fault profile `mixed`.
+const NARROW_MIX: Period = Period { every: 2, first: 1 };
 const FIXED_STATEMENTS: Period = Period { every: 3, first: 2 };
 const INDEXED_VALUES: Period = Period { every: 2, first: 1 };
 const EARLY_SABOTAGE: Period = Period { every: 2, first: 1 };
@@ -61,6 +63,13 @@ impl Turn {
         items.nth(index as usize)
     }
 
+    /// Returns the turn in a further list, after one of `count` items. Both advance together, and in time meet in every
+    /// combination.
+    #[must_use]
+    pub fn beside(self, count: usize) -> Self {
+        Self(self.0.wrapping_add(self.within(count).0))
+    }
+
     /// Returns the turn among the seeds that pick the same one of `count` items.
     #[must_use]
     pub fn within(self, count: usize) -> Self {
@@ -94,12 +103,15 @@ pub struct SeedChoices {
     pub reseeds_world: bool,
     /// True if a branch replaces its lanes of faults.
     pub redraws_lanes: bool,
+    /// The number of the run among those in which the healed system idles, if it is one of them.
+    pub idle_turn: Option<u64>,
     pub warm_up_depth: Depth,
     /// The number of the run within its block. A search begins at 0.
     pub position: usize,
     pub fault_profile: Turn,
     pub stated_timer: Turn,
     pub test_commands: Turn,
+    pub parameters: Turn,
 }
 
 impl SeedChoices {
@@ -116,12 +128,25 @@ impl SeedChoices {
             sabotages_early: EARLY_SABOTAGE.contains(seed),
             reseeds_world: NEW_WORLD_SEED.contains(seed),
             redraws_lanes: seed & NEW_LANES_BIT != 0,
+            idle_turn: (SEQUENTIAL.contains(seed)).then_some(seed / SEQUENTIAL.every),
             warm_up_depth: DEPTHS[(seed / CALL_SITES.every) as usize % DEPTHS.len()],
             position: (seed % SEEDS_PER_BLOCK) as usize,
             fault_profile: Turn(seed),
             stated_timer: Turn(seed / STATED_TIMER.every),
             test_commands: Turn(seed.wrapping_add(seed / COMMANDS_SKIP_EVERY) % COMMAND_TURNS),
+            parameters: Turn(parameter_turn(seed)),
         }
+    }
+}
+
+/// Returns the turn in the lists of parameters. The sequential seeds go through them, and so do the odd ones, among which
+/// are the roots of warm runs. A turn is skipped now and then, so that each value meets each depth of a warm-up.
+fn parameter_turn(seed: u64) -> u64 {
+    let round = seed / SEQUENTIAL.every;
+    if SEQUENTIAL.contains(seed) {
+        round
+    } else {
+        1 + seed / CALL_SITES.every + round
     }
 }
 
@@ -133,6 +158,11 @@ pub(crate) fn earlier_in_block(seed: u64) -> Range<u64> {
 /// Returns whether the rotation after this many others has only one or two families, and no restart.
 pub(crate) fn is_narrow_rotation(earlier: usize) -> bool {
     NARROW_ROTATION.contains(earlier as u64)
+}
+
+/// Returns whether the mixed run after this many others has only two or three families.
+pub(crate) fn is_narrow_mix(earlier: usize) -> bool {
+    NARROW_MIX.contains(earlier as u64)
 }
 
 /// Returns this seed or the next, whichever allows every fault: it sees call sites, and is not sequential.

@@ -61,6 +61,9 @@ pub struct Script {
     /// The number of clients, if it is not that of the subject.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<usize>,
+    /// The values that its runs take from the lists of parameters, if they are not those of their seed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parameters: Vec<(String, String)>,
     /// A shorter limit for everything that must happen eventually. A failure under it proves nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_us: Option<u64>,

@@ -21,6 +21,7 @@ impl Stream {
     pub const WARM_RUN: Self = Self(Domain::Swarm, 0, 12);
     pub const NEARBY_RUN: Self = Self(Domain::Swarm, 0, 13);
     pub const CASES: Self = Self(Domain::Swarm, 0, 14);
+    pub const PACING: Self = Self(Domain::Swarm, 0, 15);
     pub const OVERLAP_ROUNDS: Self = Self(Domain::Nemesis, 0, 11);
     pub const DISK_LATENCY: Self = Self(Domain::Disk, u64::MAX, 0);
     pub const RARE_WORK: Self = Self(Domain::Disk, u64::MAX, 1);

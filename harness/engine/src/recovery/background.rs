@@ -88,8 +88,27 @@ pub fn examine(system: &mut dyn Recoverable) {
         if count > 1 {
             await_workers(system, index, count, healed_us);
         }
+        report_unused_workers(system, index, count);
     }
     await_locks(system, healed_us);
+}
+
+/// Names the workers that have never finished a job, if a fresh copy had only this many that did. Each may be a standby, or
+/// may be unable to reach its queue.
+fn report_unused_workers(system: &mut dyn Recoverable, index: usize, count: usize) {
+    let pool = system.pools().swap_remove(index);
+    let active = active_workers(&pool, 0..u64::MAX);
+    if !system.record().baseline.is_fresh || !(1..=count).contains(&active.len()) {
+        return;
+    }
+
+    let unused = pool.workers.and(system.members()).without(active);
+    if let Some(node) = unused.iter().next().filter(|_| count < pool.workers.len()) {
+        let symptom = WORKER_IDLE.with(format!(
+            "{node} finished no job in a run, and not all workers did when newly started: see its log"
+        ));
+        system.record_mut().omissions.push(symptom.into());
+    }
 }
 
 fn active_workers(pool: &Pool, period_us: Range<u64>) -> NodeSet {

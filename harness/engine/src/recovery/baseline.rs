@@ -29,6 +29,9 @@ pub struct Baseline {
     /// True if another kind has never succeeded.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_failing_kind: bool,
+    /// The patterns of all errors that it gave before its outages.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) errors: BTreeSet<String>,
     /// The number of active workers in each pool.
     pub(super) workers: Vec<usize>,
     /// The locks that are taken regularly.

@@ -15,7 +15,7 @@
 //! |---|---|
 //! | [`fresh`] | examines a fresh copy, which gives the [`Baseline`] |
 //! | [`operations`], [`finals`] | require each kind of operation and each key at as many nodes |
-//! | [`reliability`] | requires them to succeed about as often |
+//! | [`reliability`], [`recurring`] | require them to succeed about as often, and without new errors |
 //! | [`outages`] | requires the system to survive as many outages |
 //! | [`replicas`], [`background`] | require replicas to catch up, and workers and locks to go on |
 //! | [`worn`] | excuses what also stops without faults |
@@ -33,10 +33,12 @@ pub mod outages;
 pub mod probes;
 pub mod progress;
 mod record;
+pub mod recurring;
 pub mod reliability;
 pub mod replicas;
 mod shortfall;
 pub mod stability;
+mod stray_errors;
 mod survival;
 mod system;
 #[cfg(test)]

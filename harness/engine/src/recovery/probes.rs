@@ -82,15 +82,16 @@ pub(super) fn is_inexhaustible(system: &dyn Recoverable, kind: &str) -> bool {
         || (operation.never_updates() || operation.refusable == Some(false)) && is_endless()
 }
 
-/// Makes one update, at a node that accepts it.
-pub fn update(system: &mut dyn Recoverable) {
+/// Makes one update, and returns the node that has accepted it.
+pub fn update(system: &mut dyn Recoverable) -> Option<NodeId> {
     for node in system.record().by_last_update(client_nodes(system)) {
         let ended =
             call(system, node, is_plain_update).or_else(|| call(system, node, Workload::is_update));
-        if ended.is_none_or(|it| it.kind == Kind::Ok) {
-            return;
+        if ended?.kind == Kind::Ok {
+            return Some(node);
         }
     }
+    None
 }
 
 /// Makes the next few operations of the workload at some nodes. One that was refused may depend on them.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
 use super::baseline::{Baseline, KindCounts, Samples};
+use super::stray_errors::StrayErrors;
 use super::unused::UnusedCalls;
 use super::work::{Blame, Part, Stall, Work};
 use super::workload::{Ended, Reply, Workload};
@@ -101,6 +102,7 @@ pub struct Record {
     /// The user's own updates that may have taken effect. A worn copy repeats them.
     pub(super) updates: Vec<Ended>,
     pub ended_before_heal: usize,
+    pub(super) stray_errors: StrayErrors,
 
     /// The beginning of the first fault, and the end of the last.
     pub first_fault_us: Option<u64>,
@@ -156,6 +158,11 @@ impl Record {
         if is_update && self.workload.is_own && ended.kind != Kind::Fail {
             self.updates.push(ended.clone());
         }
+        let operation = self.workload.declarations.of(ended.call.function);
+        if ended.kind == Kind::Ok || !operation.may_be_refused() {
+            let kind = self.workload.kind_of(&ended.call);
+            self.stray_errors.add(&ended, kind);
+        }
 
         if self.has_begun() {
             self.update_attempts(&ended, |it| it.add(&ended));
@@ -205,6 +212,13 @@ impl Record {
             successes: samples.presumed_successes(),
             ..KindCounts::default()
         });
+    }
+
+    /// Makes the successes so far count for no streak, because they are long ago.
+    pub fn end_streaks(&mut self) {
+        for attempts in self.attempts.values_mut().flat_map(BTreeMap::values_mut) {
+            attempts.streak = 0;
+        }
     }
 
     /// Changes the attempts at each service that an operation belongs to.

@@ -3,8 +3,8 @@
 //! For example, 20 of 20 reads succeed in a fresh copy. After its restart, n1 serves one read, which shows that it is up.
 //! But the next one fails, so n1 gets 20 in each round, until all succeed in one. They never do, which is a symptom.
 //!
-//! An operation that fails at random in less than about a quarter of its attempts passes. One that fails at least once in
-//! every 20 is a symptom in virtual time. Without `--time-limit`, only some seeds test that.
+//! That finds an operation that fails in a quarter of its attempts, or once in every 20. A rarer error is left to
+//! [`recurring`](super::recurring).
 
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -13,7 +13,7 @@ use super::probes::{self, client_nodes};
 use super::progress::require;
 use super::record::Service;
 use super::system::Recoverable;
-use super::work::{Blame, Part, Work, text_of};
+use super::work::{Blame, Part, Work, error_pattern, text_of};
 use super::workload::Reply;
 use crate::judge::omission::kinds::OPERATION_UNRELIABLE;
 use crate::util::text::shown;
@@ -25,7 +25,7 @@ const STREAK: u32 = 3;
 const SILENT_MAX: u32 = 3;
 
 /// The pause before a sample, in which a rate limit refills.
-const PAUSE_US: u64 = 1_000_000;
+pub(super) const PAUSE_US: u64 = 1_000_000;
 
 /// Returns how many attempts of a sample must succeed after the faults, given how many did without them.
 fn required(fresh: u32) -> u32 {
@@ -69,6 +69,13 @@ pub(super) fn measure(system: &mut dyn Recoverable) {
         system.record_mut().baseline.kinds[index].successes =
             all.get(serving - 1).copied().unwrap_or(0);
     }
+
+    let record = system.record_mut();
+    let failures = record
+        .after_heal
+        .iter()
+        .filter(|it| it.reply() != Reply::Done);
+    record.baseline.errors = failures.map(|it| error_pattern(&it.value)).collect();
 }
 
 /// Requires as many nodes to serve each kind reliably as served it in the baseline.

@@ -80,11 +80,6 @@ pub trait Recoverable {
         true
     }
 
-    /// Kills all nodes and starts them again, with their files. Returns false if that is not possible.
-    fn restart_all(&mut self) -> bool {
-        false
-    }
-
     fn report(&mut self, stalls: Vec<Stall>) {
         self.record_mut().stalls.extend(stalls);
     }

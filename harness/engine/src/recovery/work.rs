@@ -39,6 +39,8 @@ pub enum Part {
     /// The service of the cluster without these nodes.
     Quorum(NodeSet),
     Checker(String),
+    /// The retries of updates whose outcomes are unknown.
+    Retry,
 }
 
 impl Part {
@@ -62,6 +64,7 @@ impl Part {
                 format!("completed no update without {}", listed(absent.iter()))
             }
             Self::Checker(name) => format!("did not satisfy `{name}`"),
+            Self::Retry => "accepted new updates, but left a retry undecided".to_owned(),
         }
     }
 
@@ -80,6 +83,7 @@ impl Part {
             Self::MemberChange => "stuck change of members",
             Self::MemberList => "stuck list of members",
             Self::Quorum(_) => "lost quorum",
+            Self::Retry => "stuck retry",
         };
         Some(text.to_owned())
     }

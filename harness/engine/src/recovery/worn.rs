@@ -1,9 +1,9 @@
 //! Asks a *worn copy* about what has stopped. That copy has the age and the updates of a run, but had no faults.
 //!
 //! For example, a shop has 50 tickets, and refuses every order after its restart. If the run had sold all 50, the worn copy
-//! sells them too, and then refuses. That excuses the run. If it had sold 20, the worn copy takes the next order.
+//! sells them too, and then refuses. So the faults are not to blame. If it had sold 20, the worn copy takes the next order.
 //!
-//! A leak looks the same, but a restart cures it. So the worn copy must also refuse after a restart.
+//! A leak looks the same. So the run passes only if the operation is declared `refusable`.
 //!
 //! An update with an unknown outcome is held back until a later one fails without it, or until it could excuse the run.
 
@@ -38,8 +38,6 @@ pub struct Wear {
 pub enum Answer {
     Works,
     StopsToo,
-    /// It stops too, and that survives a restart.
-    IsUsedUp,
     Undecided,
 }
 
@@ -124,28 +122,7 @@ impl Wear {
                 answers[index] = answer;
             }
         }
-
-        self.ask_after_restart(system, &mut answers);
         answers
-    }
-
-    fn ask_after_restart(&self, system: &mut dyn Recoverable, answers: &mut [Answer]) {
-        let mut has_restarted = None;
-        for (question, answer) in self.questions.iter().zip(answers) {
-            if let (
-                Topic::Calls {
-                    calls,
-                    error,
-                    acceptors,
-                },
-                Answer::StopsToo,
-            ) = (&question.topic, *answer)
-                && *has_restarted.get_or_insert_with(|| system.restart_all())
-                && ask(system, calls, error, *acceptors) == Answer::StopsToo
-            {
-                *answer = Answer::IsUsedUp;
-            }
-        }
     }
 }
 
@@ -270,13 +247,13 @@ pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: b
 
         work.blame = match (answers.next().unwrap_or(default), question.topic) {
             (Answer::StopsToo, Topic::Lock(lock)) => Blame::gap(lock_not_retaken(&lock.property)),
-            (answer @ (Answer::StopsToo | Answer::IsUsedUp), Topic::Calls { calls, .. }) => {
+            (Answer::StopsToo, Topic::Calls { calls, .. }) => {
                 let (operation, error) = (
                     shown(&calls[0].function),
                     work.detail.clone().unwrap_or_default(),
                 );
                 // Only an operation that is declared `refusable` is not blamed otherwise.
-                if answer == Answer::IsUsedUp || matches!(*otherwise, Blame::Gap(_)) {
+                if matches!(*otherwise, Blame::Gap(_)) {
                     Blame::gap(OPERATION_USED_UP.with(format!(
                         "at the end of a run, `{operation}` was only refused ({error}), which also happens without \
                          faults: if it must always succeed, declare it with `refusable = false`"

@@ -22,6 +22,8 @@ pub struct Orchestrator {
     /// The generator of the final operations, until these begin.
     final_generator: Option<Box<dyn Generator>>,
     pub nemesis: Nemesis,
+    /// True if the nemesis has been paced from the start. The faults of a warm-up follow updates anyway.
+    is_paced: bool,
     watch: CoverageWatch,
 }
 
@@ -47,6 +49,7 @@ impl Orchestrator {
         Self {
             interpreter: Interpreter::new(generator, concurrency, seed),
             final_generator: Some(final_generator),
+            is_paced: nemesis.pacing.is_some(),
             nemesis,
             watch: CoverageWatch::default(),
         }
@@ -71,11 +74,18 @@ impl Orchestrator {
     /// Returns what the run has covered so far.
     pub fn coverage(&self) -> Coverage {
         let (aimed, aimed_well) = self.nemesis.aimed();
-        Coverage {
+        let mut coverage = Coverage {
             aimed,
             aimed_well,
             ..self.watch.coverage().clone()
+        };
+
+        if let Some(pacing) = self.nemesis.pacing.as_ref().filter(|_| self.is_paced) {
+            for (kind, faults) in coverage.faults.iter_mut() {
+                faults.at_stake = Some(pacing.at_stake(kind));
+            }
         }
+        coverage
     }
 
     /// Makes faults and their coverage follow the current members.
@@ -97,8 +107,15 @@ impl Orchestrator {
         kind: Kind,
         value: &Value,
     ) {
+        let call = self.interpreter.call_of(thread);
+        // A test command has no node, and may exit with 0 although it has done nothing.
+        if self.nemesis.pacing.is_some()
+            && (kind, node.is_some()) == (Kind::Ok, true)
+            && call.is_some_and(|it| self.watch.declarations.has_changed_data(it, value))
+        {
+            self.nemesis.note_update();
+        }
         if self.nemesis.has_overlap() {
-            let call = self.interpreter.call_of(thread);
             self.nemesis.note_outcome(Outcome {
                 began_us: self.watch.began_us(thread).unwrap_or(now_us),
                 ended_us: now_us,
@@ -176,7 +193,12 @@ pub trait Orchestrated {
                     let is_waited_for = self.orchestrator().nemesis.is_patient();
                     inject(self, fault, &context, is_waited_for)?;
                 }
-                NextFault::Wait(until_us) => return Ok(until_us),
+                NextFault::Wait(until_us) => {
+                    let orchestrator = self.orchestrator();
+                    let waited_us = orchestrator.nemesis.waited_us();
+                    orchestrator.interpreter.set_waited(waited_us);
+                    return Ok(until_us);
+                }
             }
         }
     }
@@ -217,7 +239,8 @@ fn inject<S: Orchestrated + ?Sized>(
     };
     let recorded = fault.clone();
     if system.inject(fault)? {
-        let watch = &mut system.orchestrator().watch;
+        let Orchestrator { watch, nemesis, .. } = system.orchestrator();
+        nemesis.note_injected(&recorded);
         watch.fault(context.time_us, &recorded, context.nodes, is_waited_for);
     }
     Ok(())

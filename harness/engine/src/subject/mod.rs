@@ -15,6 +15,7 @@ mod setup;
 pub mod shrinking;
 pub mod steps;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tribunal_checkers::properties::PropertyInfo;
@@ -33,6 +34,7 @@ use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
 use crate::plan::nemesis::Fault;
 use crate::plan::nemesis::ServerFaults;
+use crate::plan::script::Script;
 use crate::plan::workload;
 use crate::run::coverage::Demands;
 use crate::run::events::Timeline;
@@ -54,6 +56,18 @@ pub trait Subject: Send + Sync {
 
     /// Returns the command that runs a seed again.
     fn command(&self, seed: u64) -> String;
+
+    /// Returns the parameters that differ between runs, each with its value in that of a seed.
+    fn drawn_parameters(&self, _seed: u64) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// Returns the same for a run that may follow a script.
+    fn parameters_of(&self, seed: u64, script: Option<&Script>) -> Vec<(String, String)> {
+        let mut parameters = BTreeMap::from_iter(self.drawn_parameters(seed));
+        parameters.extend(script.into_iter().flat_map(|it| it.parameters.clone()));
+        parameters.into_iter().collect()
+    }
 
     /// Runs a seed for a sweep. This has no default, so that each kind of subject must account for its evidence.
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed;

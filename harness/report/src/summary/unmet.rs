@@ -121,6 +121,7 @@ fn name(obligation: &Obligation) -> String {
         | Obligation::ExitStatus { node: name }
         | Obligation::Worker { node: name }
         | Obligation::Workload { name }
+        | Obligation::Parameter { assignment: name }
         | Obligation::Checker { name }
         | Obligation::OutputProperty { name }
         | Obligation::ClusterProperty { name, .. }

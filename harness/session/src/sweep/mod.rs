@@ -302,19 +302,17 @@ impl<'a> Session<'a> {
         let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
         let folder = self.folder.failure_path(&failure.id);
         let assertions = &results.conclusion.totals.evidence.assertions;
-        self.regressions.prepare(
-            self.command,
-            self.date,
-            finding,
-            subject,
-            assertions,
-            &folder,
-        );
+        let mut command = self.command.clone();
+        for (name, value) in subject.parameters_of(finding.run.seed, finding.script.as_ref()) {
+            command.push("set", Some(format!("{name}={value}")));
+        }
+        self.regressions
+            .prepare(&command, self.date, finding, subject, assertions, &folder);
 
         let mut flags = finding.subject.flags.clone();
         flags.extend(self.date.map(|it| ("date", it.to_string())));
         flags.push(("seed", finding.run.seed.to_string()));
-        let mut reproduce = self.command.with(&flags);
+        let mut reproduce = command.with(&flags);
         if let Some(id) = &found.entry {
             // The symptom decides, because fingerprints change between versions.
             let mut standings = results.standings.iter();

@@ -11,25 +11,29 @@
 #include <unistd.h>
 
 #define CLIENTS 65536
+#define KEYS 65536
 #define REWRITE_EVERY 40
 
 static const char *how;
 static char journal_path[256], new_path[256];
-static long values[256], last_call[CLIENTS];
+static long values[KEYS], last_call[CLIENTS];
 static int journal, folder;
 
+// Returns the number of a key: a letter, or `w` with a number above 256.
+static int number_of(const char *key) { return key[1] ? atoi(key + 1) % KEYS : key[0]; }
+
 static void record(int file, int key, long value, long client, long call) {
-    dprintf(file, "%c %ld %ld %ld\n", key, value, client, call);
+    dprintf(file, "%d %ld %ld %ld\n", key, value, client, call);
 }
 
 static void rewrite(void) {
     if (strstr(how, "removes-first")) unlink(journal_path);
     close(journal);
     journal = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0600);
-    for (int key = 'a'; key <= 'z'; key++)
+    for (int key = 1; key < KEYS; key++)
         if (values[key]) record(journal, key, values[key], 0, 0);
     for (long client = 1; client < CLIENTS && !strstr(how, "forgets-ids"); client++)
-        if (last_call[client]) record(journal, '-', 0, client, last_call[client]);
+        if (last_call[client]) record(journal, 0, 0, client, last_call[client]);
     fsync(journal);
     rename(new_path, journal_path);
     fsync(folder);
@@ -37,18 +41,18 @@ static void rewrite(void) {
 
 static void answer(int connection, const char *line) {
     static int updates;
-    char key, end;
+    char name[16], end;
     long value, client, call;
-    if (sscanf(line, "GET %c", &key) == 1) {
-        dprintf(connection, values[(int)key] ? "%ld\n" : "NONE\n", values[(int)key]);
-    } else if (sscanf(line, "SET %c %ld%c%ld %ld", &key, &value, &end, &client, &call) != 5 || end != ' ' || client >= CLIENTS) {
+    if (sscanf(line, "GET %15s", name) == 1) {
+        dprintf(connection, values[number_of(name)] ? "%ld\n" : "NONE\n", values[number_of(name)]);
+    } else if (sscanf(line, "SET %15s %ld%c%ld %ld", name, &value, &end, &client, &call) != 5 || end != ' ' || client >= CLIENTS) {
         dprintf(connection, "ERR refused\n");
     } else if (call <= last_call[client]) {
         dprintf(connection, "OK\n");
     } else {
-        values[(int)key] = value;
+        values[number_of(name)] = value;
         last_call[client] = call;
-        record(journal, key, value, client, call);
+        record(journal, number_of(name), value, client, call);
         fsync(journal);
         dprintf(connection, "OK\n");
         if (++updates % REWRITE_EVERY == 0) rewrite();
@@ -61,11 +65,11 @@ int main(int count, char **arguments) {
     snprintf(new_path, sizeof new_path, "%s/new", arguments[3]);
     if ((folder = open(arguments[3], O_RDONLY)) < 0) return 1;
 
-    char key;
+    int key;
     long value, client, call;
     FILE *stored = count > 4 ? fopen(journal_path, "r") : NULL;
-    while (stored && fscanf(stored, " %c %ld %ld %ld", &key, &value, &client, &call) == 4) {
-        values[(int)key] = value;
+    while (stored && fscanf(stored, " %d %ld %ld %ld", &key, &value, &client, &call) == 4) {
+        values[key] = value;
         last_call[client] = call;
     }
     journal = open(journal_path, O_WRONLY | O_CREAT | O_APPEND, 0600);

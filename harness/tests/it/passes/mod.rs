@@ -21,6 +21,7 @@ mod operations;
 mod progress;
 mod recovery;
 mod self_test;
+mod stakes;
 mod world;
 
 use std::process::Command;

@@ -61,7 +61,9 @@ static bool is_replicated(int index) {
 }
 
 static void answer(int client, char words[4][WORD]) {
-    Entry entries[ENTRIES_MAX], update = {words[1][0], 0, atoi(words[2]), 0};
+    // A key is a letter, or `w` with a number above 256.
+    int key = words[1][0] == 'w' ? atoi(words[1] + 1) : words[1][0];
+    Entry entries[ENTRIES_MAX], update = {key, 0, atoi(words[2]), 0};
     int count;
     bool is_cas = !strcmp(words[0], "CAS");
     if (is_cas) update = (Entry){update.key, update.value ? update.value : -1, atoi(words[3]), 0};

@@ -45,6 +45,7 @@ while read -r line; do
     [ "$2" != sell-out ] || [ "$value" != 15 ] || how=refuse
     case $how$line in
         hang*write* | hang*delete* | partly*delete*) ;;
+        *'"w'[0-9]*) echo '{"type": "fail"}' ;;
         *delete*) echo null > value; ok null ;;
         refuse*write* | refuse*generate*) echo '{"type": "fail", "error": "read-only"}' ;;
         ignore*write*) ok null ;;
@@ -86,8 +87,8 @@ fn a_worn_copy_decides_whether_a_refusal_is_excused() {
     let audit = format!("{AUDIT} --virtual-time --shrink off -w own");
     register("").run_all(&format!(
         "1 {audit} --set how=refuse => declare the operation `refusable`
-         0 {audit} --set how=sell-out => also happens without faults
-         0 replay => identical"
+         2 {audit} --set how=sell-out => as after a leak
+         2 replay => identical"
     ));
 }
 

@@ -63,7 +63,10 @@ fn data_outside_the_disk_is_exposed() {
         SELF_TEST,
         "2 --set path=/tmp/outside.db => keeps data in /tmp/outside.db",
     );
-    assert_eq!(results(&place), "missed missed caught caught caught caught");
+    assert_eq!(
+        results(&place),
+        "missed missed caught caught caught not-applicable caught"
+    );
 }
 
 #[needs(cc, ptrace)]
@@ -98,7 +101,10 @@ fn a_client_that_reads_from_its_own_memory_is_exposed() {
     place.run_all(&format!(
         "2 audit {SELF_TEST} --clients 1 --time-limit 1 => from its own memory"
     ));
-    assert_eq!(results(&place), "missed missed caught caught caught missed");
+    assert_eq!(
+        results(&place),
+        "missed missed caught caught caught not-applicable missed"
+    );
 }
 
 const OUTBOX: &str = "audit outbox.toml --self-test --virtual-time --seeds 0..1 --time-limit 1 --clients 2 --rate 20 --jobs 1";

@@ -1,7 +1,7 @@
 // Registers over HTTP, with many ways to save them: store PORT HOW PATH
 //
-// `GET /x` reads and `PUT /x/5` writes. A reply has no length, and ends with its connection. HOW is a list of words,
-// such as `map,memcpy,msync-values`; see `open_store` and `save`.
+// `GET /x` reads and `PUT /x/5` writes; only keys of letters are stored, by the first. A reply has no length, and ends with
+// its connection. HOW is a list of words, such as `map,memcpy,msync-values`; see `open_store` and `save`.
 #define _GNU_SOURCE
 #include <assert.h>
 #include <fcntl.h>
@@ -68,11 +68,12 @@ static void save(void) {
 
 static void serve(int client) {
     static int has_failed;
-    char request[1024] = {0}, key;
+    char request[1024] = {0}, name[16], key;
     int value;
     if (read(client, request, sizeof request - 1) <= 0) return;
 
-    if (sscanf(request, "PUT /%c/%d", &key, &value) == 2) {
+    if (sscanf(request, "PUT /%15[a-z]/%d", name, &value) == 2) {
+        key = name[0];
         if (journal && write(journal, &key, 1) < 0) {
             if (has("exit")) exit(1);
             has_failed = 1;

@@ -57,8 +57,8 @@ impl Settings {
 
     pub(crate) fn fill_parameters(&self, text: &str) -> Result<String, String> {
         replace_placeholders(text, &mut |name| {
-            let value = self.parameters.get(name).cloned();
-            value.ok_or_else(|| format!("{{{name}}} is not in [parameters]"))
+            let value = self.fixed_parameter(name);
+            value.unwrap_or_else(|| Err(format!("{{{name}}} is not in [parameters]")))
         })
     }
 

@@ -105,10 +105,9 @@ impl Settings {
     /// Fills in `{here}` and the parameters, in a text that is needed before a run.
     pub(crate) fn fill_path(&self, text: &Text) -> Result<String, ConfigError> {
         let filled = replace_placeholders(text.get_ref(), &mut |name| match self
-            .parameters
-            .get(name)
+            .fixed_parameter(name)
         {
-            Some(value) => Ok(value.clone()),
+            Some(value) => value,
             None if name == "here" => Ok(self.here.display().to_string()),
             None => Err(format!(
                 "{{{name}}} cannot be used here; only {{here}} and parameters can"

@@ -10,6 +10,7 @@ mod lists;
 mod membership;
 mod names;
 pub(crate) mod nodes;
+mod parameters;
 mod schedule;
 mod test_templates;
 pub(crate) mod variables;
@@ -79,8 +80,8 @@ pub struct Settings {
     pub network: NetworkKind,
     /// The date at which runs in virtual time begin, if the file sets it.
     pub(crate) date: Option<DateChoice>,
-    /// The file's own parameters, and their values.
-    pub parameters: BTreeMap<Text, String>,
+    /// The file's own parameters, each with its value, or with the values that runs take in turn.
+    pub parameters: BTreeMap<Text, Vec<String>>,
     /// The values that the command line has given to parameters and variables, with references in place of secrets.
     given: BTreeMap<String, String>,
     /// The hosts of the nodes. Empty if they run on this machine.
@@ -177,8 +178,8 @@ impl Settings {
         }
         let settings = Self::from_tables(path, here, tables, composed, sources)
             .map_err(|error| source.located(path, error))?;
-        for (name, value) in &settings.parameters {
-            secrets::note_value(name.get_ref(), value);
+        for (name, values) in &settings.parameters {
+            secrets::note_value(name.get_ref(), &values[0]);
         }
         if settings.tables.client.get_ref().url.is_some() {
             secrets::note_client_variables();
@@ -221,7 +222,9 @@ impl Settings {
             remote_hosts,
             network: tables.network()?,
             date: tables.date()?,
-            parameters: tables.parameter_texts(),
+            parameters: (tables.parameters.iter())
+                .map(|(name, it)| (name.clone(), it.texts()))
+                .collect(),
             given: BTreeMap::new(),
             survives: Vec::new(),
             faults: OfferedFaults::default(),
@@ -323,7 +326,7 @@ impl Settings {
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
         self.given.insert(name.to_owned(), value.to_owned());
         if let Some(parameter) = self.parameters.get_mut(name) {
-            *parameter = reveal(name, value)?;
+            *parameter = vec![reveal(name, value)?];
             return Ok(());
         }
         if self.variables.contains_key(name) {
@@ -346,7 +349,7 @@ impl Settings {
         let fill = |text: &Text| {
             let filled = replace_placeholders(text.get_ref(), &mut |name| match name {
                 "here" => Ok(self.here.display().to_string()),
-                _ => Ok(self.parameters.get(name).cloned().unwrap_or_default()),
+                _ => Ok(self.parameter(name, 0).unwrap_or_default()),
             });
             filled.unwrap_or_default()
         };
@@ -360,17 +363,16 @@ impl Settings {
         of_nodes.chain(others).collect()
     }
 
-    /// Returns the values for `--set` that repeat an audit. The file's own secrets stay in the file.
-    pub(crate) fn assignments(&self) -> impl Iterator<Item = String> {
-        let parameters = self
-            .parameters
-            .iter()
-            .map(|(name, value)| (name.get_ref(), value));
+    /// Returns the values for `--set` that repeat the run of a seed. The file's own secrets stay in the file.
+    pub(crate) fn assignments(&self, seed: u64) -> impl Iterator<Item = String> {
+        let names = self.parameters.keys().map(Text::to_string);
+        let parameters =
+            names.filter_map(move |name| Some((name.clone(), self.parameter(&name, seed)?)));
         parameters
-            .chain(&self.variables)
+            .chain(self.variables.clone())
             .filter_map(|(name, value)| {
-                let public = Some(value).filter(|it| !secrets::has_secret(name, it));
-                Some(format!("{name}={}", self.given.get(name).or(public)?))
+                let public = Some(&value).filter(|it| !secrets::has_secret(&name, it));
+                Some(format!("{name}={}", self.given.get(&name).or(public)?))
             })
     }
 
@@ -506,7 +508,37 @@ workloads = ["register"]
     #[test]
     fn parameters_may_be_numbers_and_booleans() {
         let settings = parse(&format!("{GOOD}[parameters]\nevery = 0\nsync = true\n")).unwrap();
-        assert!(settings.parameters.values().eq(["0", "true"]));
+        assert!(settings.parameters.values().flatten().eq(["0", "true"]));
+    }
+
+    #[test]
+    fn seeds_take_the_values_of_lists_in_turn() {
+        let lists = "[parameters]\nevery = [1, 2]\nsync = [true, false]\n";
+        let mut settings = parse(&format!("{GOOD}{lists}")).unwrap();
+        let drawn =
+            |settings: &Settings, seed| Vec::from_iter(settings.assignments(seed)).join(" ");
+
+        // The roots of warm runs are odd.
+        let all = [1, 3, 5, 7].map(|seed| drawn(&settings, seed));
+        assert_eq!(drawn(&settings, 0), "every=1 sync=true");
+        assert_eq!(all[0], "every=2 sync=false");
+        assert_eq!(BTreeSet::from(all).len(), 4);
+        assert!(
+            settings
+                .fill_parameters("{every}")
+                .unwrap_err()
+                .contains("several values")
+        );
+
+        settings.set("every", "9").unwrap();
+        assert_eq!(drawn(&settings, 1), "every=9 sync=false");
+        for (table, error) in [
+            ("a = []", "no value"),
+            ("password = ['a', 'b']", "a secret"),
+        ] {
+            let wrong = parse(&format!("{GOOD}[parameters]\n{table}\n")).unwrap_err();
+            assert!(wrong.contains(error), "{wrong}");
+        }
     }
 
     #[test]
@@ -514,7 +546,7 @@ workloads = ["register"]
         let text = format!("{GOOD}[parameters]\nreads = \"old\"\n").replace("{peers}", "{reads}");
         let mut settings = parse(&text).unwrap();
         settings.set("reads", "new").unwrap();
-        assert_eq!(settings.parameters["reads"], "new");
+        assert_eq!(settings.parameters["reads"], ["new"]);
         let message = settings.set("writes", "new").unwrap_err();
         assert_eq!(
             message,

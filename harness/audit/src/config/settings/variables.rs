@@ -140,8 +140,8 @@ impl TemplateVars<'_> {
         };
         let is_name = |name: &str| is_node_name(name) || self.nodes_named(name).is_some();
         // No parameter has one of the names below, because that was checked when the file was read.
-        if let Some(value) = self.settings.parameters.get(name) {
-            return Ok(value.clone());
+        if let Some(value) = self.settings.parameter(name, self.seed) {
+            return Ok(value);
         }
 
         Ok(match (first, parts, own) {

@@ -2,6 +2,7 @@
 
 use tribunal_engine::plan::nemesis::MEMBERSHIP;
 use tribunal_engine::plan::workload::{Entry, System};
+use tribunal_engine::util::secrets;
 
 use super::Tables;
 use super::workload::WorkloadTable;
@@ -56,17 +57,7 @@ impl Tables {
             check_timeout(timeout)?;
         }
 
-        for name in self.parameters.keys() {
-            let why = format!(
-                "invalid parameter name `{name}`; use only lowercase letters, digits and `_`, and do not begin with a digit"
-            );
-            ensure(is_word(name.get_ref()), name, why)?;
-            let why = format!(
-                "`{name}` is a built-in placeholder; choose another name for the parameter"
-            );
-            ensure(!is_taken(name.get_ref()), name, why)?;
-        }
-
+        self.check_parameters()?;
         self.check_faults()?;
 
         for table in self.checker.values().filter(|it| it.stable_ms.is_some()) {
@@ -88,6 +79,31 @@ impl Tables {
         if let Some(nodes) = &self.nodes {
             let why = format!("`nodes` must be between 1 and {NODES_MAX}");
             ensure((1..=NODES_MAX).contains(nodes.get_ref()), nodes, why)?;
+        }
+        Ok(())
+    }
+
+    fn check_parameters(&self) -> Result<(), ConfigError> {
+        for (name, values) in &self.parameters {
+            let values = values.texts();
+            let why = format!("the parameter `{name}` lists no value; give it at least one");
+            ensure(!values.is_empty(), name, why)?;
+            let has_secret = values
+                .iter()
+                .any(|it| secrets::has_secret(name.get_ref(), it));
+            let why = format!(
+                "the parameter `{name}` is a secret, so no report could name its value; give it only one"
+            );
+            ensure(values.len() == 1 || !has_secret, name, why)?;
+
+            let why = format!(
+                "invalid parameter name `{name}`; use only lowercase letters, digits and `_`, and do not begin with a digit"
+            );
+            ensure(is_word(name.get_ref()), name, why)?;
+            let why = format!(
+                "`{name}` is a built-in placeholder; choose another name for the parameter"
+            );
+            ensure(!is_taken(name.get_ref()), name, why)?;
         }
         Ok(())
     }

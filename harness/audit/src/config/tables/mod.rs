@@ -78,9 +78,9 @@ pub(crate) struct Tables {
     #[cfg_attr(test, schemars(schema_with = "crate::config::schema::harmless"))]
     pub(crate) harmless: Vec<Harmless>,
     pub(crate) hosts: Option<HostsTable>,
-    /// `reads = "fresh"` defines the placeholder `{reads}`; `--set reads=stale` overrides it.
+    /// `reads = "fresh"` defines the placeholder `{reads}`; `--set reads=stale` overrides it. Of a list, each run takes one value.
     #[serde(default)]
-    pub(crate) parameters: BTreeMap<Text, Parameter>,
+    pub(crate) parameters: BTreeMap<Text, ParameterValues>,
     pub(crate) node: Option<Spanned<NodeTable>>,
     /// Kinds of nodes, instead of `[node]`.
     #[serde(default)]
@@ -141,6 +141,32 @@ pub(crate) enum Parameter {
     Text(String),
     Integer(i64),
     Boolean(bool),
+}
+
+/// The value of a parameter, or a list of values for different runs.
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(
+    untagged,
+    expecting = "expected a string, an integer or a boolean, or a list of them"
+)]
+pub(crate) enum ParameterValues {
+    One(Parameter),
+    List(Vec<Parameter>),
+}
+
+impl ParameterValues {
+    pub(crate) fn texts(&self) -> Vec<String> {
+        let text = |value: &Parameter| match value {
+            Parameter::Text(text) => text.clone(),
+            Parameter::Integer(number) => number.to_string(),
+            Parameter::Boolean(flag) => flag.to_string(),
+        };
+        match self {
+            Self::One(value) => vec![text(value)],
+            Self::List(values) => values.iter().map(text).collect(),
+        }
+    }
 }
 
 /// The program and the settings of a node.
@@ -415,17 +441,6 @@ impl Tables {
         self.nodes = Some(Spanned::new(0..0, 1));
         self.node.insert(missing_table()).get_mut().ports = Some(Ports::Names(Vec::new()));
         Ok(())
-    }
-
-    /// Returns the parameters, with their values as text.
-    pub(crate) fn parameter_texts(&self) -> BTreeMap<Text, String> {
-        let text = |value: &Parameter| match value {
-            Parameter::Text(text) => text.clone(),
-            Parameter::Integer(number) => number.to_string(),
-            Parameter::Boolean(flag) => flag.to_string(),
-        };
-        let parameters = self.parameters.iter();
-        BTreeMap::from_iter(parameters.map(|(name, value)| (name.clone(), text(value))))
     }
 
     fn has_client(&self) -> bool {

@@ -26,11 +26,12 @@ impl Audit {
 
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters
+            .map(|(name, values)| (name, values.join(" or ")))
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| {
                 format!(
                     ", {name} {}",
-                    secrets::hide_in_value(&name.to_string(), value)
+                    secrets::hide_in_value(&name.to_string(), &value)
                 )
             });
         format!(

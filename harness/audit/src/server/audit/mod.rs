@@ -19,12 +19,12 @@ pub(super) mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tribunal_engine::plan::nemesis::{Pace, Selection};
+use tribunal_engine::plan::nemesis::{Pace, Pacing, Selection};
 use tribunal_report::exit::Failure;
 
 use self::faults::Faults;
 pub use self::machine::Machine;
-use super::cluster::{add_applicable_faults, offer_faults};
+use super::cluster::{IDLE_MAX_US, add_applicable_faults, offer_faults};
 use super::{NetworkKind, Options, Settings};
 use crate::config::settings::layout::Choices;
 use crate::platform::image::load_images;
@@ -116,9 +116,13 @@ impl Audit {
         self.options.run_timeout + self.time_limit() + self.settings.start_limit()
     }
 
-    /// Returns the same in virtual time, in which a run also waits for a slow recovery.
+    /// Returns the same in virtual time, in which a run also waits for updates and for a slow recovery, and may idle.
     pub fn world_limit(&self) -> Duration {
-        self.run_limit() + self.settings.recovery_limit()
+        let extension_us = match self.options.time_limit {
+            Some(_) => 0,
+            None => Pacing::EXTENSION_MAX_US + IDLE_MAX_US,
+        };
+        self.run_limit() + self.settings.recovery_limit() + Duration::from_micros(extension_us)
     }
 
     /// Returns whether the audit goes through the workloads of a running database, until one fails.

@@ -134,7 +134,7 @@ fn request(settings: &Settings, workload: &str, call: &Json) -> Option<String> {
         let mut add = |name: &str| {
             let name = name.split_once(" is ").map_or(name, |it| it.0);
             if of_call.text(name).is_err() {
-                let value = settings.parameters.get(name).cloned();
+                let value = settings.parameter(name, 0);
                 variables.extend([
                     name.to_owned(),
                     value.unwrap_or_else(|| format!("{{{name}}}")),

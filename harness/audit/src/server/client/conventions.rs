@@ -224,7 +224,7 @@ pub(super) fn denies_effect(reason: &str, is_comparison: bool) -> bool {
 }
 
 /// Returns whether a reason says that a comparison of values has failed.
-pub(crate) fn is_mismatch(reason: &str) -> bool {
+fn is_mismatch(reason: &str) -> bool {
     has_phrase(reason, MISMATCHES)
         && !has_phrase(reason, &["leader", "term", "log"])
         && !is_unfinished(reason)

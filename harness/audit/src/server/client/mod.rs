@@ -53,7 +53,6 @@ use tribunal_histories::Value;
 
 use self::classify::Classifier;
 use self::connections::{BUFFER_BYTES, Connections};
-pub(super) use self::conventions::is_mismatch;
 use self::error::{Cause, Detail, Error};
 use self::http::{After, Headers};
 use self::redirect::Target;

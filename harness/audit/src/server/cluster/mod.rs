@@ -33,6 +33,7 @@ use self::faults::Faults;
 pub(super) use self::faults::{add_applicable_faults, offer_faults};
 pub use self::faults::{faults_on_request, server_faults};
 use self::nodes::Nodes;
+pub(super) use self::recovery::IDLE_MAX_US;
 use self::recovery::Recovered;
 use self::sabotage::Sabotage;
 use self::triggers::CallTriggers;

@@ -8,7 +8,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::judge::omission::kinds::no_fresh_copy;
 use tribunal_engine::plan::generator::{Call, seq};
 use tribunal_engine::plan::nemesis::Nemesis;
-use tribunal_engine::plan::workload::witnesses::{spare_key, with_witnesses};
+use tribunal_engine::plan::workload::witnesses::spare_key;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_engine::run::system::drive::Driver;
 use tribunal_engine::util::log;
@@ -50,10 +50,7 @@ impl Cluster {
             Some(cluster) => cluster,
             None => Self::start(plan, seed, input, stop).map_err(failed)?,
         };
-        let (mut workload, listing) = cluster.prepare_workload()?;
-        if plan.has_witnesses() {
-            workload.generator = with_witnesses(workload.generator);
-        }
+        let (workload, listing) = cluster.prepare_workload()?;
         let setup_us = cluster.run.now_us();
         cluster.begin();
         cluster.apply_baseline();

@@ -106,7 +106,9 @@ impl SystemUnderTest for Cluster {
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
         // The exam may repeat a call on purpose.
-        self.clients.retries.close();
+        if self.run.has_begun {
+            self.clients.retries.close();
+        }
         self.checkpoint();
         if self.sabotage.keeps_nodes_down {
             return;
@@ -147,6 +149,10 @@ impl SystemUnderTest for Cluster {
     }
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
+        nemesis.suspend(self.clients.retries.may_be_stuck());
+        if self.clients.take_driver_update() {
+            nemesis.note_update();
+        }
         if let Some(router) = &self.clients.router {
             router.poll(&self.run, &self.nodes, nemesis);
         }

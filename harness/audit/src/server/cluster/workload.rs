@@ -6,10 +6,9 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::plan::generator::{
     Call, Generator, on_first, once, phases, reserve, seq, sleep,
 };
-use tribunal_engine::plan::nemesis::Nemesis;
+use tribunal_engine::plan::nemesis::{Nemesis, Pacing};
 use tribunal_engine::plan::workload::Workload;
 use tribunal_engine::plan::workload::retries::with_retries;
-use tribunal_engine::plan::workload::witnesses::with_witnesses;
 use tribunal_engine::recovery::UnusedCalls;
 use tribunal_engine::run::system::drive::{Options, drive};
 use tribunal_engine::run::values::tokens::with_tokens;
@@ -47,11 +46,7 @@ impl Cluster {
             return None;
         }
 
-        let (mut workload, _) = self.clients.workload(&self.run).ok()?;
-        if self.run.plan.has_witnesses() {
-            workload.generator = with_witnesses(workload.generator);
-        }
-        Some(workload)
+        Some(self.clients.workload(&self.run).ok()?.0)
     }
 
     /// Returns the generators and the nemesis of the run, and creates the source of its probes.
@@ -68,12 +63,13 @@ impl Cluster {
         // After the last fault, the system is left alone for a while. Then everything is read.
         let settle = sleep(plan.settings.tables.faults.settle_us());
         let reads = workload.final_generator.back_off(FINAL_PAUSE_US);
+        let nemesis = plan.nemesis(seed).expect("the plan was checked");
         let mut options = Options {
             generator: workload.generator.until(Arc::clone(&self.run.is_over)),
             final_generator: phases([settle, reads]),
             concurrency: plan.threads(),
             seed,
-            nemesis: plan.nemesis(seed).expect("the plan was checked"),
+            nemesis: nemesis.with_pacing(self.pacing(listing)),
             timeout_us: plan.settings.timeout_us(),
         };
 
@@ -109,12 +105,40 @@ impl Cluster {
         if let Some(warm) = warm.filter(|_| !self.run.is_scripted()) {
             options.generator = self.values.with_ending(&self.run, &warm, options.generator);
         }
+        // The recovery finds out whether that retry is ever decided.
+        if plan.retries() && plan.draws_faults() && !self.run.is_scripted() {
+            let is_stuck = Arc::clone(&self.clients.retries.is_stuck);
+            options.generator = options.generator.until(is_stuck);
+        }
 
         let mut options = follow_script(&self.run, options);
         if plan.has_probes() {
             options.generator = self.with_probes(options.generator, listing);
         }
         options
+    }
+
+    /// Returns the pacing of the faults, if they are drawn and there are updates to wait for.
+    fn pacing(&self, listing: &Listing) -> Option<Pacing> {
+        let (plan, seed) = (&self.run.plan, self.run.seed);
+        let declarations = plan.declarations();
+        let has_updates = if plan.has_own_workload() {
+            let mut functions = listing.functions.iter();
+            functions.any(|it| !declarations.of(it).never_updates())
+        } else {
+            plan.has_clients() && declarations.any(|it| !it.never_updates())
+        };
+        if !plan.draws_faults() || !has_updates && !self.clients.has_drivers() {
+            return None;
+        }
+
+        if !plan.may_extend() {
+            Some(Pacing::within(self.run.profile.time_limit_us, seed))
+        } else if self.clients.router.is_some() {
+            Some(Pacing::extending(seed).extending_after_first_update())
+        } else {
+            Some(Pacing::extending(seed))
+        }
     }
 
     /// Creates the source of the probes, which must know what these operations have used.

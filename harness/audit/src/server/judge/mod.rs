@@ -7,6 +7,7 @@ mod cleanup;
 mod counts;
 mod crash_dumps;
 mod database;
+pub(super) mod duplicates;
 mod output;
 mod programs;
 mod recovery;
@@ -26,8 +27,7 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::judge::evidence::{Effect, Evidence};
 use tribunal_engine::judge::obligation::{EventSource, Obligation};
-use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
-use tribunal_engine::judge::{Judged, RunResult, history_of, holds, level, refusals, violated_by};
+use tribunal_engine::judge::{Judged, RunResult, history_of, holds, level, violated_by};
 use tribunal_engine::plan::model::ModelTraits;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
@@ -82,7 +82,7 @@ pub(super) fn judge(
         }
     };
     let folder = plan.directory.join(seed.to_string());
-    prepare(plan, &mut run, &folder, stop);
+    prepare(plan, &mut run, &folder);
     if plan.has_own_workload() {
         plan.declarations().annotate(&mut run.events);
     }
@@ -158,7 +158,7 @@ fn unless_cancelled(run: EndedRun) -> Result<EndedRun, Box<Verdict>> {
 }
 
 /// Brings a run into the form that the checkers expect.
-fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path, stop: &dyn Fn() -> bool) {
+fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path) {
     run.stalls
         .resolve(copies::take(&folder.join(copies::WORN)), &mut run.evidence);
     if let Some(source) = plan.without_evidence {
@@ -166,25 +166,15 @@ fn prepare(plan: &Plan, run: &mut EndedRun, folder: &Path, stop: &dyn Fn() -> bo
     }
 
     if plan.retries() {
-        retries::find_mismatches(
-            plan.declarations(),
-            &run.events,
-            &mut run.retries,
-            |is_selected| {
-                let history = history_of(run.events.clone());
-                refusals::has_false_mismatch(&history, &programs::request(plan), is_selected, stop)
-            },
-        );
-        retries::merge(&mut run.events, &mut run.retries);
+        retries::find_mismatches(plan.declarations(), &run.events, &mut run.retries);
+        let healed = run.healed_after.unwrap_or(run.events.len());
+        let mut marks = [healed, healed + run.probe_events];
+        retries::merge(&mut run.events, &mut run.retries, &mut marks);
+        run.healed_after = run.healed_after.and(Some(marks[0]));
+        run.probe_events = marks[1] - marks[0];
 
         let answered = run.retries.iter().filter(|it| it.is_answered()).count();
         run.evidence.counts.add(Obligation::Retry, answered as u64);
-        for operation in retries::not_retried(plan.declarations(), &run.events) {
-            run.evidence.omit(WEAK_WORKLOAD.case(
-                "not-retried",
-                format!("retries of `{operation}`: only an update with a new value in each call is retried"),
-            ));
-        }
     }
 
     if let Some(test) = plan.test {
@@ -300,6 +290,10 @@ impl Judge<'_> {
             parts.extend(dumped);
         }
         parts.extend(violations.take_from(judged));
+        if let Some(verdict) = duplicates::violation(self.plan, history) {
+            let property = duplicates::EXACTLY_ONCE.to_owned();
+            violations.add(Phase::Run, Violation::Checker { property, verdict });
+        }
         parts.extend(self.check_assertions());
 
         self.add_progress(history, &mut parts, &mut remarks);

@@ -4,6 +4,8 @@ use tribunal_checkers::CheckerEntry;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::judge::omission::kinds::WEAK_WORKLOAD;
+use tribunal_engine::plan::generator::Generator;
+use tribunal_engine::plan::workload::witnesses::{with_old_witnesses, with_witnesses};
 use tribunal_histories::NodeSet;
 
 use super::Plan;
@@ -43,9 +45,22 @@ impl Plan {
             || is_plain && self.has_clients() && Objects::supports(self.workload.model)
     }
 
-    /// Returns whether some writes go to [witness keys](tribunal_engine::plan::workload::witnesses).
+    /// Returns whether some writes go to [witness keys](tribunal_engine::plan::workload::witnesses). The user's own code may
+    /// not expect them.
     pub(crate) fn has_witnesses(&self) -> bool {
-        self.allows_stale_reads() && !self.has_own_workload() && self.workload.model == "kv"
+        let is_plain = self.settings.tables.checker.is_empty() && self.test.is_none();
+        (is_plain || self.allows_stale_reads())
+            && !self.has_own_workload()
+            && self.workload.model == "kv"
+    }
+
+    /// Redirects some operations to the witnesses, if there are any.
+    pub(crate) fn with_witnesses(&self, operations: Box<dyn Generator>) -> Box<dyn Generator> {
+        match (self.has_witnesses(), self.allows_stale_reads()) {
+            (false, _) => operations,
+            (true, false) => with_old_witnesses(operations),
+            (true, true) => with_old_witnesses(with_witnesses(operations)),
+        }
     }
 
     /// Lists what runs cannot find because reads may be stale.

@@ -141,6 +141,19 @@ impl Plan {
         Ok(())
     }
 
+    /// Returns whether runs have faults, and the seed decides when they come.
+    pub(crate) fn draws_faults(&self) -> bool {
+        !matches!(self.nemesis, Selection::None)
+            && self.schedule.is_empty()
+            && self.repeated.is_none()
+            && self.trial.is_none()
+    }
+
+    /// Returns whether a run may take longer than its time limit. Test commands are not started after that.
+    pub(crate) fn may_extend(&self) -> bool {
+        self.time == Time::Virtual && self.search.shortens && self.settings.templates.is_empty()
+    }
+
     /// Returns the nemesis of a seed.
     pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
         let powers = &self.capabilities();

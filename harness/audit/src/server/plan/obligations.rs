@@ -27,6 +27,15 @@ impl Plan {
         let mut all = Vec::from_iter(required.map(|it| (it, Need::Required)));
         all.extend(self.of_faults());
         all.extend(self.database_obligations());
+
+        let lists = self.settings.parameters.iter().filter(|it| it.1.len() > 1);
+        for (name, values) in lists {
+            let assignments = values.iter().map(|it| format!("{name}={it}"));
+            all.extend(
+                assignments
+                    .map(|assignment| (Obligation::Parameter { assignment }, Need::Reported)),
+            );
+        }
         all
     }
 

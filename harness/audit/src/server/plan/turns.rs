@@ -123,6 +123,10 @@ impl Turns {
         }
     }
 
+    pub(crate) fn has_drivers(&self) -> bool {
+        self.all.iter().any(|it| it.command.role.is_driver())
+    }
+
     /// Returns the generator of the command that ends the run.
     fn ending(&self) -> Box<dyn Generator> {
         let turns = self.clone();

@@ -307,6 +307,7 @@ fn name(row: &Row) -> String {
         Control::DroppedWrite => "dropped write",
         Control::RepeatedWrite => "repeated write",
         Control::StaleRead => "stale read",
+        Control::OldKeysLost => "old keys lost",
         Control::NodesDown => "all nodes down",
         Control::IdleGroup(_) => &format!("idle {}", row.group.as_deref().unwrap_or_default()),
     };

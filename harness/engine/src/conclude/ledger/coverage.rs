@@ -132,6 +132,14 @@ fn of_operations(
     needed.chain(expected).chain(listed).collect()
 }
 
+/// Says that no fault of some kind has followed an update.
+pub(super) fn nothing_at_stake(fault: &str) -> Cause {
+    Cause::Explained(format!(
+        "no {fault} had anything at stake, because no update was acknowledged before it: see the errors, or leave \
+         out --time-limit"
+    ))
+}
+
 /// Returns the rows for the faults that must be injected, and for those that must last until the others continue.
 fn of_faults(covered: &Coverage, demands: &Demands, planned: &[(Obligation, Need)]) -> Vec<Row> {
     let remedy = || demands.longer_faults.to_owned();
@@ -141,12 +149,14 @@ fn of_faults(covered: &Coverage, demands: &Demands, planned: &[(Obligation, Need
         // A fault without an effect has an entry, but is not counted.
         let cause = if tried.is_empty() {
             Cause::Remedy(remedy())
+        } else if tried.iter().any(|it| it.count > 0) {
+            nothing_at_stake(&format!("`{name}` fault"))
         } else {
             let why = format!("`{name}` was not tested, because no such fault had an effect");
             Cause::Explained(format!("{why}: {}", remedy()))
         };
 
-        let (name, count) = (name.to_owned(), tried.iter().map(|it| it.count).sum());
+        let (name, count) = (name.to_owned(), tried.iter().map(|it| it.tried()).sum());
         Row::new(Obligation::Fault { name }, need, count).or_because(cause)
     };
 
@@ -351,6 +361,7 @@ mod tests {
                 count,
                 outlasted,
                 too_short,
+                at_stake: None,
             };
             run.faults.insert("partition", fault);
             run
@@ -387,6 +398,26 @@ mod tests {
             gaps(&demands, &[run(2, 0, 2)]),
             [Unmet::new(progress, Cause::TooShort { faults: 2, remedy })]
         );
+    }
+
+    #[test]
+    fn a_fault_counts_only_if_something_was_at_stake() {
+        let run = |at_stake| {
+            let mut run = healthy();
+            let kills = run.faults.entry("kill").or_default();
+            (kills.count, kills.at_stake) = (30, Some(at_stake));
+            run
+        };
+        let asked: Selection = "kill".parse().unwrap();
+        let demands = Demands {
+            families: asked.families(),
+            ..demands("kv")
+        };
+
+        let name = "kill".to_owned();
+        let open = Unmet::new(Obligation::Fault { name }, nothing_at_stake("`kill` fault"));
+        assert_eq!(gaps(&demands, &[run(0), run(0)]), [open]);
+        assert_eq!(gaps(&demands, &[run(0), run(1)]), []);
     }
 
     #[test]

@@ -123,7 +123,7 @@ pub(super) fn of_sweep(
         if count == 0 {
             rows.retain(|row| row.obligation.topic() != Obligation::AnyFault.topic());
         }
-        rows.push(of_any_fault(count, &totals.evidence));
+        rows.push(of_any_fault(count, totals));
     }
     explain_stops(&mut rows, &totals.evidence);
     explain_idle_faults(&mut rows, described, &totals.evidence);
@@ -175,9 +175,14 @@ fn resolve_needs(rows: &mut [Row], subjects: &[Description], evidence: &Evidence
 }
 
 /// Returns the row that requires a fault. A partition that has blocked nothing is not in the `count`.
-fn of_any_fault(count: u64, evidence: &Evidence) -> Row {
+fn of_any_fault(count: u64, totals: &Totals) -> Row {
+    let faults = totals.coverage.values().flat_map(|it| it.faults.values());
+    let lacks_stake = faults.map(|it| it.at_stake.unwrap_or(1)).max() == Some(0);
+
     let row = Row::new(Obligation::AnyFault, Need::Required, count);
-    if evidence.effect(Effect::MessagesBlocked) == Some(0) {
+    if count > 0 && lacks_stake {
+        row.unless(Some(coverage::nothing_at_stake("fault")))
+    } else if totals.evidence.effect(Effect::MessagesBlocked) == Some(0) {
         row.or_because(Cause::NothingBlocked)
     } else {
         row

@@ -282,6 +282,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         self.subject.describe()
     }
 
+    fn drawn_parameters(&self, seed: u64) -> Vec<(String, String)> {
+        self.subject.drawn_parameters(seed)
+    }
+
     fn command(&self, seed: u64) -> String {
         self.subject.command(seed)
     }

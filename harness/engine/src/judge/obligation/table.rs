@@ -77,12 +77,14 @@ table! {
             "no operation succeeded";
         Workload { name: String } => SomeRun, Some(Operations),
             "workload {names} never ran: raise --runs or --budget";
+        Parameter { assignment: String } => SomeRun, Some(Operations),
+            "no run had {names}: raise --runs or --budget, or choose one value with --set";
         Operation { workload: String, any_of: Vec<String> } => SomeRun, Some(Operations),
             "no {names} succeeded{}", if is_required { format!(", so workload {workload} proves nothing") } else { String::new() };
         LargeValue => SomeRun, Some(Operations),
             "no large value was read back: only a search writes them, so run a longer one, or lower `value_bytes_max`";
         Retry => SomeRun, Some(Operations),
-            "no retry of an update succeeded: updates need a new value in each call, and the server must answer a duplicate like the first request; or raise --time-limit";
+            "no retry of an update succeeded: the server must answer a duplicate like the first request; or raise --time-limit";
         Concurrency => SomeRun, Some(Operations),
             "no update overlapped another operation: raise --clients and --rate";
         DataRead { workload: String } => SomeRun, Some(Operations),

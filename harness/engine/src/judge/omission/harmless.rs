@@ -25,10 +25,11 @@ pub enum Harmless {
     LockNotRetaken,
     HolderIdle,
     OutputStopped,
+    ExitUnexplained,
 }
 
 impl Harmless {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::StopTimedOut,
         Self::OperationUnreliable,
         Self::MismatchUnexplained,
@@ -40,6 +41,7 @@ impl Harmless {
         Self::LockNotRetaken,
         Self::HolderIdle,
         Self::OutputStopped,
+        Self::ExitUnexplained,
     ];
 
     /// Returns the value that is named like this kind of symptom.

@@ -13,7 +13,7 @@ kinds! {
     WEAK_WORKLOAD = "weak-workload", None;
     /// A list of operations that is too long or too short. It has a topic only if no update was left.
     OPERATIONS_UNUSED = "operations-unused", Some(Topic::Operations);
-    /// An operation that is refused at the end of a run, with and without faults.
+    /// A `refusable` operation that is refused at the end of a run, with and without faults.
     OPERATION_USED_UP = "operation-used-up", None;
     /// A failover that was not tried. It has a topic only if `tolerates` promises one.
     OUTAGES_UNTESTED = "outages-untested", Some(Topic::Faults);
@@ -48,7 +48,7 @@ kinds! {
     OPERATION_NOT_RECOVERED = "operation-not-recovered", Some(Topic::Nodes);
     /// A kind of operation that was only refused at the end of a run.
     OPERATION_REFUSED = "operation-refused", None;
-    /// A kind of operation that fails more often after the faults.
+    /// A kind of operation that fails more often than in the fresh copy.
     OPERATION_UNRELIABLE = "operation-unreliable", Some(Topic::Nodes);
     /// A key whose last update failed.
     KEY_NOT_RETRIED = "key-not-retried", Some(Topic::Operations);
@@ -58,7 +58,7 @@ kinds! {
     NO_FRESH_COPY = "no-fresh-copy", Some(Topic::Nodes);
     /// A fresh copy that lacks the failover which a run had.
     FRESH_COPY_FAILED = "fresh-copy-failed", Some(Topic::Nodes);
-    /// A worker that finished no job at the end of a run.
+    /// A worker that finished no job in a run, or at its end.
     WORKER_IDLE = "worker-idle", None;
     /// A lock that nobody took again.
     LOCK_NOT_RETAKEN = "lock-not-retaken", None;

@@ -8,6 +8,8 @@ pub mod defaults;
 mod operation;
 mod recorded;
 
+use tribunal_histories::Value;
+
 pub use self::operation::{Effect, Operation, Returns, is_read_step};
 pub(crate) use self::recorded::declared_effect;
 pub use self::recorded::effect_of;
@@ -53,6 +55,16 @@ impl Declarations {
 
     pub fn is_read(&self, call: &Call) -> bool {
         self.of(call.function).is_read(&call.value)
+    }
+
+    /// Returns whether a call that has succeeded with this result has changed data, as far as that shows.
+    pub(crate) fn has_changed_data(&self, call: &Call, result: &Value) -> bool {
+        let operation = self.of(call.function);
+        match operation.effect {
+            Effect::Take => !result.is_nil(),
+            Effect::CompareAndSet => *result != Value::Bool(false),
+            _ => operation.is_update(&call.value),
+        }
     }
 
     pub fn may_be_repeated(&self, call: &Call) -> bool {

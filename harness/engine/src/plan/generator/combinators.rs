@@ -155,10 +155,10 @@ impl dyn Generator {
 
     /// Stops this long after it was first asked. Jepsen's `time-limit`.
     pub fn time_limit(self: Box<Self>, duration_us: u64) -> Box<Self> {
-        let mut deadline_us = None;
+        let mut began_us = None;
         self.guarded(move |generator, context| {
-            let deadline_us =
-                *deadline_us.get_or_insert(context.time_us.saturating_add(duration_us));
+            let began_us = *began_us.get_or_insert(context.time_us - context.waited_us);
+            let deadline_us = (began_us + context.waited_us).saturating_add(duration_us);
             if context.time_us >= deadline_us {
                 return Next::Done;
             }

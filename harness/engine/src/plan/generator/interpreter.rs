@@ -16,6 +16,8 @@ use super::{Call, Generator, Invocation, Next, Update};
 pub struct Context {
     /// Microseconds since the start of the run.
     pub time_us: u64,
+    /// The part of that time which no time limit counts, because [faults have waited](crate::plan::nemesis::Pacing).
+    pub waited_us: u64,
     /// The random numbers for this operation. They have a new key for each operation, so they do not depend on how
     /// often the generator was asked.
     pub draw: Draw,
@@ -107,6 +109,7 @@ impl Interpreter {
     pub fn new(generator: Box<dyn Generator>, concurrency: usize, seed: u64) -> Self {
         let context = Context {
             time_us: 0,
+            waited_us: 0,
             draw: Draw::keyed(seed, Domain::Generator, 0, 0),
             threads: 0..concurrency,
             processes: (0..).take(concurrency).collect(),
@@ -130,6 +133,11 @@ impl Interpreter {
     /// Limits the final reads to these keys, which were written.
     pub fn read_only(&mut self, written: SortedSet<Value>) {
         self.context.written = Some(Arc::new(written));
+    }
+
+    /// Sets the time that time limits do not count.
+    pub(crate) fn set_waited(&mut self, waited_us: u64) {
+        self.context.waited_us = waited_us;
     }
 
     /// Returns the number of threads.

@@ -51,6 +51,8 @@ pub(super) struct Lane {
     duration_us: u64,
     pub(super) jump_max_us: Option<u64>,
     pub(super) members: Members,
+    /// True while the cluster has nothing at stake.
+    pub(super) awaits_update: bool,
 }
 
 impl Lane {
@@ -130,8 +132,8 @@ impl Lane {
                 return NextFault::Wait(self.due_us);
             };
             if let Some(turns) = &self.turns {
-                // The nodes have not recovered from the last cut.
-                if turns.is_early(due_us, context) {
+                let is_ready = context.progress.is_recovered && !self.awaits_update;
+                if !is_ready && now_us < due_us + turns.longest_wait_us() {
                     return NextFault::Wait(Some(now_us + TICK_US));
                 }
                 if turns.is_late(self.number, now_us) {

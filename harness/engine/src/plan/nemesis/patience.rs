@@ -167,11 +167,10 @@ impl Turns {
         }
     }
 
-    /// Returns whether a round that was due at `due_us` has to wait until nodes have recovered.
-    pub(super) fn is_early(&self, due_us: u64, context: &NemesisContext) -> bool {
+    /// Returns how long a round may wait for the cluster, so that each family still gets its turn.
+    pub(super) fn longest_wait_us(&self) -> u64 {
         let turn_us = self.time.end_us / self.families.len() as u64;
-        let within_us = RECOVERED_WITHIN_US.min(turn_us / 2);
-        !context.progress.is_recovered && context.time_us < due_us + within_us
+        RECOVERED_WITHIN_US.min(turn_us / 2)
     }
 
     /// Returns whether there is too little time left for this round to show anything. The first round of each family is

@@ -11,6 +11,7 @@ use super::fault::{DiskLoss, Fault};
 use super::lane::{Lane, LeaderRounds, NextFault};
 use super::leases::LeftOut;
 use super::members::Members;
+use super::pacing::Pacing;
 use super::triggers::{
     AllowedFaults, CallTrigger, OverlappingLanes, Rotation, RoundScript, StepTriggers, Trigger,
 };
@@ -36,6 +37,10 @@ pub struct Nemesis {
     leader_rounds: LeaderRounds,
     step_triggers: Option<StepTriggers>,
     overlapping: Option<OverlappingLanes>,
+    /// Absent if faults follow only the clock.
+    pub(crate) pacing: Option<Pacing>,
+    /// True while no drawn fault may begin.
+    is_suspended: bool,
     /// The remaining faults of triggered, overlapping and added rounds.
     pending: Lane,
     /// The times at which the runtime must poll, even if no fault is due.
@@ -104,6 +109,12 @@ impl Nemesis {
             overlapping,
             ..self
         }
+    }
+
+    /// Makes most outages wait until the cluster has acknowledged an update.
+    #[must_use]
+    pub fn with_pacing(self, pacing: Option<Pacing>) -> Self {
+        Self { pacing, ..self }
     }
 
     /// Lets clocks jump by up to this time, instead of half a second.
@@ -180,6 +191,50 @@ impl Nemesis {
         self.overlapping.as_ref().is_some_and(|it| it.is_narrow)
     }
 
+    /// Records that the cluster has acknowledged an update.
+    pub fn note_update(&mut self) {
+        if let Some(pacing) = &mut self.pacing {
+            pacing.note_update();
+        }
+    }
+
+    /// Records a fault that the system has taken, or the end of one.
+    pub(crate) fn note_injected(&mut self, fault: &Fault) {
+        if let Some(pacing) = &mut self.pacing {
+            pacing.note_fault(fault);
+        }
+    }
+
+    /// Lets all drawn faults wait, and a rotation too, because they could hide a failure that is about to show.
+    pub fn suspend(&mut self, is_suspended: bool) {
+        self.is_suspended = is_suspended;
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.is_suspended = is_suspended;
+        }
+    }
+
+    fn awaits_update(&self) -> bool {
+        self.is_suspended || self.pacing.as_ref().is_some_and(Pacing::awaits_update)
+    }
+
+    /// Returns the time by which waits for updates have extended the run.
+    pub(crate) fn waited_us(&self) -> u64 {
+        self.pacing.as_ref().map_or(0, Pacing::extension_us)
+    }
+
+    /// Postpones the faults by the time that they have waited for an update since the last call.
+    fn follow_pacing(&mut self, now_us: u64) {
+        let Some(pacing) = &mut self.pacing else {
+            return;
+        };
+
+        let lanes = self.lanes.iter().chain([&self.pending]);
+        let has_outage = (lanes.flat_map(|it| &it.plan))
+            .any(|(_, it)| it.is_end() && it.kind().outage.is_some());
+        let waited_us = pacing.advance(now_us, !has_outage);
+        self.postpone(waited_us);
+    }
+
     pub(crate) fn note_outcome(&mut self, outcome: Outcome) {
         if let Some(lanes) = &mut self.overlapping {
             lanes.note_outcome(outcome);
@@ -207,6 +262,13 @@ impl Nemesis {
         {
             rotation.insist(must_serve);
         }
+    }
+
+    /// Replaces the overlapping faults from this time on by a [look](OverlappingLanes::look) at the followers. Returns
+    /// false if that is impossible.
+    pub(crate) fn look(&mut self, begin_us: u64, context: &NemesisContext) -> bool {
+        let lanes = self.overlapping.as_mut();
+        lanes.is_some_and(|it| it.look(begin_us, context))
     }
 
     /// Lets new overlapping faults wait, or go on.
@@ -247,10 +309,12 @@ impl Nemesis {
     /// Schedules the overlapping rounds of the next 25 ms. Returns the new triggers that the runtime must watch for.
     pub fn plan_ahead(&mut self, context: &NemesisContext) -> Vec<CallTrigger> {
         self.rotate(context);
+        let awaits_update = self.awaits_update();
         let Some(lanes) = &mut self.overlapping else {
             return Vec::new();
         };
 
+        lanes.await_update(awaits_update);
         let triggers = lanes.triggers(context);
         for round in lanes.timed_rounds(context) {
             self.schedule(round);
@@ -326,10 +390,12 @@ impl Nemesis {
     /// Returns the fault to inject now, or when to ask again.
     pub fn poll(&mut self, context: &NemesisContext) -> NextFault {
         self.wake_times_us.retain(|at_us| *at_us > context.time_us);
+        self.follow_pacing(context.time_us);
 
         let mut earliest_us = self.wake_times_us.first().copied();
+        let awaits_update = self.awaits_update();
         for lane in self.lanes.iter_mut().chain([&mut self.pending]) {
-            lane.members = self.members;
+            (lane.members, lane.awaits_update) = (self.members, awaits_update);
             match lane.next(context, self.left_out, &mut self.leader_rounds) {
                 NextFault::Inject(fault) => {
                     debug!(target: NEMESIS, at_us = context.time_us, "inject: {fault}");

@@ -200,6 +200,7 @@ impl Script {
             lasts_us: self.lasts_us,
             warm_up: self.warm_up,
             clients: self.clients,
+            parameters: self.parameters.clone(),
             ..Self::default()
         };
         let mut faults = Vec::new();

@@ -5,35 +5,67 @@
 //!
 //! Timeouts are rare, and few of them hit an update that has taken effect. So some successful updates are sent again too, as
 //! if their reply had been lost. These retries come up to hundreds of updates later, after snapshots and restarts.
+//!
+//! A call that is not unique, such as `delete x`, gets a *serial number* in its argument, which tells its retries from new
+//! calls. Scripts keep that number. Clients and histories never see it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tribunal_histories::{Digest, Kind};
+use tribunal_histories::{Digest, Kind, Value};
 
-use crate::plan::declarations::{Declarations, Effect};
+use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Call, Context, Generator, Next, Update};
 use crate::plan::nemesis::log_uniform;
 
-/// The most retries of one update.
-pub const RETRIES_MAX: u32 = 3;
+/// The most retries of one update after a pause, and the most that follow each other at once while none is answered.
+const RETRIES_MAX: u32 = 3;
+const QUICK_RETRIES_MAX: u32 = 4;
 
 /// One in this many successful updates is retried.
 const LOST_REPLY_EVERY: u64 = 16;
 
-/// The most updates between two attempts, and the longest time from the first attempt to the last.
-const GAP_MAX: u64 = 512;
-const AGE_MAX_US: u64 = 60_000_000;
+/// The share of updates that are replaced while a retry is due. New ones must go on, and a caller that rejects the retry
+/// must get another update when it draws again.
+const RETRY_PPM: u32 = 500_000;
 
-/// Returns whether a call is retried after this outcome. Without an argument, its retry could not be told from a new call.
+/// The most updates between two attempts.
+const GAP_MAX: u64 = 512;
+
+/// The longest time from the first attempt to the last. The manual promises it.
+pub const AGE_MAX_US: u64 = 60_000_000;
+
+/// The field of an argument that has its serial number, and the one that has the argument itself.
+const SERIAL: &str = "#call";
+const ARGUMENT: &str = "value";
+
+fn with_serial(argument: Value, serial: u64) -> Value {
+    let serial = (Value::text(SERIAL), Value::Int(serial.cast_signed()));
+    let argument = Some((Value::text(ARGUMENT), argument)).filter(|it| !it.1.is_nil());
+    Value::map([serial].into_iter().chain(argument))
+}
+
+/// Returns a call as its client gets it.
+pub fn without_serial(call: &Call) -> Call {
+    let value = match &call.value {
+        Value::Map(fields) if fields.iter().any(|it| it.0.as_name() == Some(SERIAL)) => {
+            let argument = fields.iter().find(|it| it.0.as_name() == Some(ARGUMENT));
+            argument.map_or_default(|it| it.1.clone())
+        }
+        value => value.clone(),
+    };
+    Call::new(call.function, call.key.clone(), value)
+}
+
+/// Returns whether a call is retried after this outcome. With neither an argument nor a serial number, its retry could not
+/// be told from a new call.
 pub fn is_retried(declarations: Declarations, call: &Call, kind: Kind) -> bool {
-    let operation = declarations.of(call.function);
     let has_lost_reply = || {
         let digest = Digest::default().then(&call.value.to_string());
         digest.0.is_multiple_of(LOST_REPLY_EVERY)
     };
 
-    operation.is_update(&call.value)
-        && operation.effect != Effect::Take
+    declarations.of(call.function).is_update(&call.value)
         && !call.value.is_nil()
         && (kind == Kind::Info || kind == Kind::Ok && has_lost_reply())
 }
@@ -47,6 +79,7 @@ pub fn with_retries(
         operations,
         declarations,
         waiting: Arc::default(),
+        sent: Arc::default(),
         updates: 0,
     })
 }
@@ -55,7 +88,11 @@ pub fn with_retries(
 struct Waiting {
     call: Call,
     first_us: u64,
+    /// The numbers of retries after a pause, and of those at once.
     retries: u32,
+    quick_retries: u32,
+    /// True once any attempt has succeeded.
+    is_answered: bool,
     /// The number of updates at which it is sent again. `None` during an attempt.
     due: Option<u64>,
 }
@@ -66,36 +103,56 @@ struct Retrying {
     declarations: Declarations,
     /// Generators are copied for each draw.
     waiting: Arc<Vec<Waiting>>,
+    /// The digests of the updates so far.
+    sent: Arc<BTreeSet<u64>>,
     updates: u64,
+}
+
+fn digest_of(call: &Call) -> u64 {
+    Digest::default().then(call).0
 }
 
 impl Generator for Retrying {
     fn op(&mut self, context: &mut Context) -> Next {
         let mut next = self.operations.op(context);
-        if let Next::Operation(invocation) = &mut next
-            && !self.declarations.is_read(&invocation.call)
+        let Next::Operation(invocation) = &mut next else {
+            return next;
+        };
+        let call = &mut invocation.call;
+        if !self.declarations.of(call.function).is_update(&call.value) {
+            return next;
+        }
+
+        self.updates += 1;
+        let is_due = |it: &Waiting| {
+            it.due.is_some_and(|due| due <= self.updates)
+                && context.time_us <= it.first_us + AGE_MAX_US
+        };
+        if let Some(index) = self.waiting.iter().rposition(is_due)
+            && context.draw.chance(RETRY_PPM)
         {
-            self.updates += 1;
-            let is_due = |it: &Waiting| {
-                it.due.is_some_and(|due| due <= self.updates)
-                    && context.time_us <= it.first_us + AGE_MAX_US
-            };
-            // New updates must go on, however many have timed out.
-            if self.updates.is_multiple_of(2)
-                && let Some(index) = self.waiting.iter().rposition(is_due)
-            {
-                let waiting = &mut Arc::make_mut(&mut self.waiting)[index];
-                (waiting.retries, waiting.due) = (waiting.retries + 1, None);
-                invocation.call = waiting.call.clone();
-            }
+            let waiting = &mut Arc::make_mut(&mut self.waiting)[index];
+            waiting.due = None;
+            *call = waiting.call.clone();
+        } else if call.value.is_nil() || self.sent.contains(&digest_of(call)) {
+            call.value = with_serial(std::mem::take(&mut call.value), self.updates);
         }
         next
     }
 
     fn update(&mut self, context: &mut Context, event: &Update<'_>) {
-        self.operations.update(context, event);
-        let call = &event.invocation.call;
+        let (call, mut invocation) = (&event.invocation.call, event.invocation.clone());
+        invocation.call = without_serial(call);
+        let invocation = &invocation;
+        self.operations.update(
+            context,
+            &Update {
+                invocation,
+                ..*event
+            },
+        );
         if event.kind == Kind::Invoke {
+            Arc::make_mut(&mut self.sent).insert(digest_of(call));
             return;
         }
 
@@ -109,18 +166,25 @@ impl Generator for Retrying {
                 call: call.clone(),
                 first_us: context.time_us,
                 retries: 0,
+                quick_retries: 0,
+                is_answered: false,
                 due: None,
             },
             |index| all.remove(index),
         );
 
-        let gap = match event.kind {
-            Kind::Info if waiting.retries == 0 => 1,
-            _ => log_uniform(&mut context.draw.fork(self.updates), 1, GAP_MAX),
+        // A client without a reply insists, and so its retry may reach a new leader before that has applied the update.
+        waiting.is_answered |= event.kind == Kind::Ok;
+        let gap = if !waiting.is_answered && waiting.quick_retries < QUICK_RETRIES_MAX {
+            waiting.quick_retries += 1;
+            1
+        } else {
+            waiting.retries += 1;
+            log_uniform(&mut context.draw.fork(self.updates), 1, GAP_MAX)
         };
         waiting.due = Some(self.updates + gap);
         all.retain(|it| context.time_us <= it.first_us + AGE_MAX_US);
-        all.extend(Some(waiting).filter(|it| it.retries < RETRIES_MAX));
+        all.extend(Some(waiting).filter(|it| it.retries <= RETRIES_MAX));
     }
 }
 
@@ -128,15 +192,17 @@ impl Generator for Retrying {
 mod tests {
     use std::collections::BTreeMap;
 
-    use tribunal_histories::Value;
-
     use super::*;
     use crate::plan::generator::Interpreter;
     use crate::plan::workload::{Entry, Options};
 
-    /// Lists the positions of each append among 4,000 operations, which all end in one way.
     fn attempts(kind: Kind) -> Vec<Vec<u64>> {
-        let entry = Entry::find("append").unwrap();
+        attempts_of("append", "append", kind)
+    }
+
+    /// Lists the positions of each call of a function among 4,000 operations, which all end in one way.
+    fn attempts_of(workload: &str, function: &str, kind: Kind) -> Vec<Vec<u64>> {
+        let entry = Entry::find(workload).unwrap();
         let operations = (entry.operations)(&Options::default());
         let mut clients = Interpreter::new(
             with_retries(operations, Declarations::built_in(entry)),
@@ -150,7 +216,7 @@ mod tests {
                 panic!("the workload has no end");
             };
             clients.complete(now_us, it.thread, kind, &Value::Nil);
-            if it.call.function == "append" {
+            if it.call.function == function {
                 attempts.entry(it.call.value).or_default().push(now_us);
             }
         }
@@ -171,9 +237,21 @@ mod tests {
     }
 
     #[test]
+    fn a_delete_is_told_from_its_retries_by_a_number_that_clients_do_not_get() {
+        let all = attempts_of("kv", "delete", Kind::Ok);
+        assert!(all.len() > 200 && all.iter().any(|it| it.len() > 1));
+
+        for argument in [Value::Nil, Value::Int(3)] {
+            let call = Call::new("add", "x", argument.clone());
+            let numbered = Call::new("add", "x", with_serial(argument, 7));
+            assert!(numbered != call && without_serial(&numbered) == call);
+        }
+    }
+
+    #[test]
     fn unknown_outcomes_are_retried_beside_new_updates_and_refusals_are_not() {
         let all = attempts(Kind::Info);
-        assert!(all.len() > 900 && all.iter().filter(|it| it.len() > 1).count() > 300);
+        assert!(all.len() > 900 && all.iter().filter(|it| it.len() > 1).count() > 150);
         assert!(attempts(Kind::Fail).iter().all(|it| it.len() == 1));
     }
 }

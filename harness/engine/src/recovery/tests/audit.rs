@@ -388,11 +388,6 @@ impl Recoverable for Cluster<'_> {
             .set_away(away.map(|it| self.named(*it)).collect());
     }
 
-    fn restart_all(&mut self) -> bool {
-        self.store.restart();
-        true
-    }
-
     fn timeouts_us(&mut self, _: u64) -> Vec<u64> {
         self.store.timeouts_us()
     }

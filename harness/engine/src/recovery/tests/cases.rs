@@ -118,12 +118,12 @@ fn each_node_key_and_kind_must_work_again() {
 }
 
 #[test]
-fn a_worn_copy_excuses_a_workload_that_is_used_up() {
+fn a_workload_that_is_used_up_passes_only_if_it_may_be_refused() {
     audits(
-        "valid   kill=1 voters=1 orders stock=20 => declare it with `refusable = false`
-         valid   kill=1 voters=1 orders closes=5 => (closed)
-         valid   kill=3 forward orders stock=25 => (sold out)
-         valid   kill=1 voters=1 refusable=1 stock=20
+        "unknown kill=1 voters=1 orders stock=20 => declare it with `refusable = true`
+         unknown kill=1 voters=1 orders closes=5 => (closed)
+         unknown kill=3 forward orders stock=25 => (sold out)
+         valid   kill=1 voters=1 refusable=1 stock=20 => declare it with `refusable = false`
          invalid kill=1 voters=1 refusable=0 stock=20
          invalid kill=1 voters=1 orders stock=20 ReadOnly
          unknown kill=1 voters=1 orders stock=5 ReadOnly => (read-only)
@@ -159,7 +159,7 @@ fn replicas_workers_and_locks_must_go_on() {
         "valid   kill=3 events loading=100
          invalid kill=4 events read-replica FollowerStuck => {n4} did not catch up
          valid   kill=3 orders workers=3 loading=100 => 3 workers take jobs
-         valid   kill=3 orders workers=1 => one worker takes jobs
+         unknown kill=3 orders workers=1 => n2 finished no job in a run
          invalid kill=3 orders workers=3 WorkerStuck => {n3} finished no job
          valid   kill=1 locks=9999 => `turn` is taken regularly
          valid   kill=1 kill=2 kill=3 locks=14

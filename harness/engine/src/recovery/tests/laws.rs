@@ -159,7 +159,11 @@ fn a_correct_store_is_never_invalid() {
     holds(seeds(), |seed| {
         let audit = correct(&mut draw(seed));
         let judged = audit.run(seed);
-        unknown += u64::from(judged.answer() == Answer::Unknown);
+        // Until the user declares them, a standby looks like a broken worker, and an empty stock like a leak.
+        let habits = audit.habits;
+        let needs_declaration =
+            (1..habits.voters).contains(&habits.workers) || habits.stock + habits.closes_s > 0;
+        unknown += u64::from(judged.answer() == Answer::Unknown && !needs_declaration);
         (judged.answer() == Answer::Invalid).then(|| format!("{audit:?}\n{}", judged.report()))
     });
     assert!(

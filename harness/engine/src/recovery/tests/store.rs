@@ -124,8 +124,7 @@ pub(super) struct Store {
     changed_us: u64,
     values: BTreeMap<Value, Value>,
     pub(super) updates: u64,
-    /// The updates before the last restart of all nodes, and all reads.
-    restarted_at: u64,
+    /// The number of reads.
     reads: u64,
     /// The current second, and the operations in it.
     window: (u64, u64),
@@ -153,7 +152,6 @@ impl Store {
             changed_us: 0,
             values: BTreeMap::new(),
             updates: 0,
-            restarted_at: 0,
             reads: 0,
             window: (0, 0),
             jobs: Vec::new(),
@@ -178,10 +176,6 @@ impl Store {
             node.ready_us = self.now_us + self.habits.loading_s * SECOND;
         }
         self.elect();
-    }
-
-    pub(super) fn restart(&mut self) {
-        self.restarted_at = self.updates;
     }
 
     pub(super) fn timeouts_us(&self) -> Vec<u64> {
@@ -368,8 +362,7 @@ impl Store {
             ),
             (stock > 0 && self.updates >= stock, "sold out"),
             (
-                self.mistake == Some(Mistake::BuffersLeak)
-                    && self.updates >= self.restarted_at + 20,
+                self.mistake == Some(Mistake::BuffersLeak) && self.updates >= 20,
                 "sold out",
             ),
             (

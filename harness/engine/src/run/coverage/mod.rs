@@ -85,6 +85,16 @@ pub struct FaultCoverage {
     pub outlasted: u64,
     /// The faults that ended before that, although the other nodes were a majority.
     pub too_short: u64,
+    /// The faults that followed a new update, if the runs have counted those.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_stake: Option<u64>,
+}
+
+impl FaultCoverage {
+    /// Counts the faults that hit something, and had something at stake.
+    pub(crate) fn tried(self) -> u64 {
+        self.at_stake.map_or(self.count, |it| it.min(self.count))
+    }
 }
 
 impl Coverage {
@@ -123,6 +133,9 @@ impl Coverage {
 
         for (kind, more) in &run.faults {
             let fault = self.faults.entry(kind).or_default();
+            if fault.at_stake.or(more.at_stake).is_some() {
+                fault.at_stake = Some(fault.tried() + more.tried());
+            }
             fault.count += more.count;
             fault.outlasted += more.outlasted;
             fault.too_short += more.too_short;

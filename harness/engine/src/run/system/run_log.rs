@@ -19,7 +19,7 @@ pub struct RunLog {
     /// The faults, each with its time in microseconds.
     faults: Vec<(u64, Fault)>,
     holds: Vec<Hold>,
-    calls: Vec<(u32, u64)>,
+    calls: Vec<(u32, u64, Option<Value>)>,
     /// The further attempts of earlier operations, which are not in the history.
     retries: Vec<ScriptedOperation>,
     healed_us: u64,
@@ -52,13 +52,14 @@ impl RunLog {
         }
     }
 
-    /// Records when a client was given an operation. That begins later if the client has yet to start.
-    pub fn note_call(&mut self, process: u32, at_us: u64) {
-        self.calls.push((process, at_us));
+    /// Records when a client was given an operation. That begins later if the client has yet to start. `numbered` is its
+    /// argument with a [serial number](crate::plan::workload::retries), which the history lacks.
+    pub fn note_call(&mut self, process: u32, at_us: u64, numbered: Option<Value>) {
+        self.calls.push((process, at_us, numbered));
     }
 
-    /// Returns those clients and times.
-    pub fn calls(&self) -> &[(u32, u64)] {
+    /// Returns those clients, times and arguments.
+    pub fn calls(&self) -> &[(u32, u64, Option<Value>)] {
         &self.calls
     }
 

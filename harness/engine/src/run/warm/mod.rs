@@ -26,6 +26,7 @@ mod silence;
 mod tests;
 mod warm_up;
 
+use std::mem::{replace, take};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tracing::debug;
@@ -44,8 +45,8 @@ use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::Depth;
 use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::{
-    AllowedFaults, DiskLoss, Fault, FaultProfile, Nemesis, NemesisContext, Timers, Topology,
-    log_uniform,
+    AllowedFaults, DiskLoss, Fault, FaultProfile, Nemesis, NemesisContext, Pacing, Timers,
+    Topology, log_uniform,
 };
 use crate::plan::stream::Stream;
 use crate::plan::workload::large_values::SIZES;
@@ -66,6 +67,9 @@ const LARGE_VALUE_ROUNDS: usize = 5;
 
 /// The time from the last round of a rotation to the end of its run.
 const AFTER_ROTATION_US: u64 = 10_000;
+
+/// The time from the end of the faults to a look. The last of them end meanwhile.
+const LOOK_DELAY_US: u64 = 50_000;
 
 /// The longest wait for the first successful update of a run.
 pub const FIRST_SERVICE_MAX_US: u64 = 30_000_000;
@@ -180,6 +184,8 @@ pub struct WarmRun {
     last_crash: Option<DiskLoss>,
     /// True if all disks are full before that.
     fills_disks: bool,
+    /// True if the run is to end with a [look](Nemesis::look) at the followers.
+    looks: bool,
     /// Replaces the lanes of faults, if the run tests leases.
     leases: Option<Leases>,
     /// The lagging follower returns at this time, or earlier if it `awaits_work` and another node begins rare work.
@@ -191,6 +197,8 @@ pub struct WarmRun {
     file_changes: Option<Vec<u64>>,
     length_us: u64,
     latest_end_us: u64,
+    /// The time by which waits for updates have moved the end so far.
+    waited_us: u64,
 }
 
 #[derive(Clone)]
@@ -234,6 +242,7 @@ impl WarmRun {
             silence: Silence::default(),
             last_crash: None,
             fills_disks: false,
+            looks: false,
             leases: None,
             lag_ends_us: 0,
             awaits_work: false,
@@ -241,6 +250,7 @@ impl WarmRun {
             file_changes: None,
             length_us: 0,
             latest_end_us: 0,
+            waited_us: 0,
             options,
         }
     }
@@ -322,6 +332,7 @@ impl WarmRun {
         }
         debug!(target: NEMESIS, at_us = now_us, length_us = self.length_us, value_bytes_max, "warmed up: {profile:?}");
         nemesis.begin_overlap(faults.clone(), seed);
+        nemesis.pacing = self.pacing(seed, faults.end_us - now_us);
         nemesis.hold_back(self.awaits_work || self.leases.is_some());
         self.draw_last_crash(
             &faults,
@@ -330,7 +341,21 @@ impl WarmRun {
             nemesis.is_narrow(),
             &mut rng,
         );
+        self.looks = self.last_crash.is_none()
+            && !traits.rotates
+            && !self.load.lock().placement.threads.is_empty();
         timing_seed
+    }
+
+    /// Returns the pacing of a phase with faults, unless the warm-up has shown that there are no updates to wait for.
+    fn pacing(&self, seed: u64, length_us: u64) -> Option<Pacing> {
+        let mut pacing = if self.options.may_extend {
+            Pacing::extending(seed)
+        } else {
+            Pacing::within(length_us, seed)
+        };
+        pacing.note_update();
+        (self.load.lock().updates > 0).then_some(pacing)
     }
 
     /// Delays the faults and continues the warm-up's load, so that a near miss from the warm-up can recur.
@@ -497,10 +522,13 @@ impl WarmRun {
             return leases.poll(load, nemesis, context);
         }
         for period in nemesis.take_extensions() {
-            load.end_us += period.end - period.start;
+            load.end_us = load.end_us.saturating_add(period.end - period.start);
             self.latest_end_us += period.end - period.start;
             load.extensions.push(period);
         }
+        let waited_us = nemesis.waited_us() - replace(&mut self.waited_us, nemesis.waited_us());
+        load.end_us = load.end_us.saturating_add(waited_us);
+        self.latest_end_us += waited_us;
 
         let mut absent = &nemesis.cut_off | &context.paused;
         absent.extend(NodeId::all(context.nodes).filter(|it| !context.up.contains(it)));
@@ -530,6 +558,11 @@ impl WarmRun {
             let nodes = nodes();
             nemesis.schedule(vec![(crash_us, Fault::Kill { nodes, loss })]);
             return;
+        }
+        if is_ending && take(&mut self.looks) && nemesis.look(load.end_us + LOOK_DELAY_US, context)
+        {
+            nemesis.wake_at(load.end_us + LOOK_DELAY_US);
+            (load.is_placed, load.end_us) = (true, u64::MAX);
         }
 
         if !load.is_placed {
@@ -562,7 +595,7 @@ fn follow_rotation(load: &mut Load, nemesis: &mut Nemesis, context: &NemesisCont
     }
 
     let has_stalled = rotation.has_stalled();
-    for request in std::mem::take(&mut rotation.requests)
+    for request in take(&mut rotation.requests)
         .into_iter()
         .filter(|_| load.is_placed)
     {

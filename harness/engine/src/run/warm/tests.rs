@@ -6,7 +6,9 @@ use tribunal_histories::{Kind, Value};
 
 use super::*;
 use crate::plan::generator::Interpreter;
-use crate::plan::nemesis::{Ending, NextFault, Progress, RotationRound, RoundScript, Selection};
+use crate::plan::nemesis::{
+    Ending, NextFault, Outcome, Progress, RotationRound, RoundScript, Selection,
+};
 use crate::plan::workload::{self, Entry};
 
 const DEPTH: Depth = Depth {
@@ -161,6 +163,48 @@ fn a_race_reads_updates_back_at_once() {
         count
     };
     assert!(prompt_reads(Vec::new()) > 20 + prompt_reads(vec![Technique::ReadBack]));
+}
+
+#[test]
+fn a_run_may_end_by_depending_on_each_follower_with_few_updates() {
+    let begun = |seed| {
+        let (mut run, mut nemesis) = (warm_run("partition", usize::MAX), Nemesis::default());
+        run.begin_faults(seed, 0, 0, &mut nemesis);
+        (run.looks && run.leases.is_none()).then_some((run, nemesis))
+    };
+    let (mut run, mut nemesis) = (0..32).find_map(begun).unwrap();
+    let (mut clients, end_us) = (Interpreter::new(run.generator(), 6, 0), run.end_us());
+
+    let mut context = NemesisContext {
+        leaders: vec![NodeId(0)],
+        ..healthy()
+    };
+    let (mut cuts, mut updates) = (Vec::new(), 0);
+    while !run.is_over() {
+        context.time_us += 1_000;
+        let now_us = context.time_us;
+        run.follow_faults(&mut nemesis, &context, &Model { updates, now_us });
+        nemesis.plan_ahead(&context);
+        while let NextFault::Inject(fault) = nemesis.poll(&context) {
+            cuts.extend((now_us > end_us && !fault.is_end()).then(|| fault.to_string()));
+        }
+
+        while let Next::Operation(it) = clients.next(now_us) {
+            let is_update = it.call.function == "append";
+            updates += u64::from(is_update && now_us > end_us);
+            clients.complete(now_us, it.thread, Kind::Ok, &Value::Nil);
+            nemesis.note_outcome(Outcome {
+                began_us: now_us,
+                ended_us: now_us,
+                node: Some(NodeId::from_index(it.thread % 3)),
+                is_update,
+                kind: Kind::Ok,
+            });
+        }
+    }
+
+    assert_eq!(cuts, ["partition n1 n3 | n2", "partition n1 n2 | n3"]);
+    assert_eq!(updates, 2);
 }
 
 #[test]

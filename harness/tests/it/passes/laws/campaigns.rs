@@ -96,7 +96,7 @@ fn shards_of_an_audit_meet_its_obligations_together() {
     let place =
         store("[output]\nsometimes.even = 'seed .*[02468]$'\nsometimes.odd = 'seed .*[13579]$'");
     let printing = r#"["sh", "-c", 'echo seed {seed}; exec "$@"', "sh", "{here}/store""#;
-    let subject = place.read("store.toml").replace("{key}", "x");
+    let subject = place.read("store.toml");
     place.write(
         "store.toml",
         subject.replace(r#"["{here}/store""#, printing),

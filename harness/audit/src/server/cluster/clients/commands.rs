@@ -32,6 +32,9 @@ use crate::server::plan::turns::Turns;
 /// The working directory of the commands that run as clients, in the folder of the run.
 const SHARED_FOLDER: &str = "template";
 
+/// A driver that has been running for this long is taken to have made an update.
+const DRIVER_WORK: Duration = Duration::from_millis(500);
+
 /// The test commands of a run.
 #[derive(Default)]
 pub(super) struct Commands {
@@ -39,6 +42,10 @@ pub(super) struct Commands {
     /// The commands that were invoked and have not ended, oldest first.
     open: Vec<OpenCommand>,
     has_started_driver: bool,
+    /// The time since which all nodes have been healthy, if they are.
+    healthy_since: Option<Instant>,
+    /// True if a driver has done a share of its work in that time, until the nemesis learns of it.
+    has_driven: bool,
     /// The number of branches that the run has taken.
     branches: usize,
 }
@@ -97,7 +104,7 @@ impl Commands {
 
     /// Returns why a last command must not run, if that is so.
     fn obstacle(&self, role: Role) -> Option<&'static str> {
-        let has_drivers = self.turns.all.iter().any(|it| it.command.role.is_driver());
+        let has_drivers = self.turns.has_drivers();
         match role {
             Role::Eventually | Role::Finally if has_drivers && !self.has_started_driver => {
                 Some("no driver has run")
@@ -109,12 +116,47 @@ impl Commands {
         }
     }
 
+    /// Follows the health of the nodes. A driver exits with 0 even if they are down, so only its work in healthy time counts.
+    fn follow_health(&mut self, run: &RunContext, nodes: &Nodes) {
+        let outside = run.membership.outside();
+        let mut needed = nodes
+            .iter()
+            .filter(|it| !it.has_completed && !outside.contains(it.id));
+        if !needed.all(|it| it.is_healthy() && !it.is_paused) {
+            self.healthy_since = None;
+            return;
+        }
+
+        let since = self.healthy_since.get_or_insert_with(Instant::now);
+        let drivers = self.open.iter().filter(|it| it.command.role.is_driver());
+        let mut running = drivers.filter_map(|it| it.running.as_ref());
+        if running.any(|(_, began)| (*since).max(*began).elapsed() >= DRIVER_WORK) {
+            (self.has_driven, *since) = (true, Instant::now());
+        }
+    }
+
+    /// Records that a command has exited with 0.
+    fn note_success(&mut self, open: &OpenCommand) {
+        let began = open.running.as_ref().map(|it| it.1);
+        let was_healthy = self.healthy_since.is_some() && self.healthy_since <= began;
+        self.has_driven |= open.command.role.is_driver() && was_healthy;
+    }
+
     pub(super) fn kill_all(&mut self) {
         self.open.clear();
     }
 }
 
 impl Clients {
+    pub(crate) fn has_drivers(&self) -> bool {
+        self.commands.turns.has_drivers()
+    }
+
+    /// Returns whether a driver has probably made an update since the last call.
+    pub(crate) fn take_driver_update(&mut self) -> bool {
+        std::mem::take(&mut self.commands.has_driven)
+    }
+
     /// Runs the `first_` command, if the template has one.
     pub(crate) fn run_first(
         &mut self,
@@ -171,6 +213,10 @@ impl Clients {
             }
         }
 
+        if commands.turns.has_drivers() {
+            commands.follow_health(run, nodes);
+        }
+
         let mut completions = Vec::new();
         for mut open in std::mem::take(&mut self.commands.open) {
             let Some((kind, why)) = self.poll_command(run, nodes, &mut open) else {
@@ -183,6 +229,7 @@ impl Clients {
                 call,
             } = &open.invocation;
             let value = if kind == Kind::Ok {
+                self.commands.note_success(&open);
                 call.value.clone()
             } else {
                 Value::text(&why)

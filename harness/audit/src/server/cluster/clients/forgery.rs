@@ -128,6 +128,14 @@ impl Clients {
             return Some(success(&result));
         }
 
+        if is_ok
+            && run.is_planted(Control::OldKeysLost)
+            && (self.forgery.memory).reads_old_key(run.plan.declarations(), &operation.call)
+        {
+            run.evidence.count(Effect::OperationsSabotaged, 1);
+            return Some(success(&Json::Null));
+        }
+
         // Some checkers look only at the final reads, so all of those are stale.
         if is_ok
             && let Some(stale) = self.forgery.memory.record(

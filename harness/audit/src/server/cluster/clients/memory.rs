@@ -7,11 +7,15 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Value as Json, json};
 use tribunal_engine::plan::declarations::{Declarations, Effect, Returns, is_read_step};
 use tribunal_engine::plan::generator::Call;
+use tribunal_histories::Value;
 
 use crate::server::codec;
 
 /// How many reads and writes are remembered. A write that is repeated this much later has often been overwritten.
 const RECENT: usize = 4;
+
+/// A key is old after this many updates of others. That hardly ever happens to one of a few keys that are in use.
+const OLD_AFTER: u64 = 24;
 
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
@@ -19,6 +23,9 @@ pub(crate) struct Memory {
     results: BTreeMap<String, (Json, Option<Json>)>,
     /// For each function that has succeeded, its last result that was more than an acknowledgement.
     functions: BTreeMap<&'static str, Option<Json>>,
+    /// The number of updates, and that number at the last update of each key.
+    updates: u64,
+    updated_at: BTreeMap<Value, u64>,
     /// The latest operations, oldest first.
     pub(crate) reads: VecDeque<Call>,
     pub(crate) writes: VecDeque<Call>,
@@ -33,6 +40,18 @@ impl Memory {
         }
 
         call.value.is_nil() && matches!(self.functions.get(call.function), Some(Some(_)))
+    }
+
+    /// Records a successful call, and returns whether it reads a key that has not been updated for long.
+    pub(crate) fn reads_old_key(&mut self, workload: Declarations, call: &Call) -> bool {
+        if self.is_read(workload, call) {
+            let updated_at = self.updated_at.get(&call.key);
+            return updated_at.is_some_and(|it| self.updates >= it + OLD_AFTER);
+        }
+
+        self.updates += 1;
+        self.updated_at.insert(call.key.clone(), self.updates);
+        false
     }
 
     /// Records the result of a call. If it is a read that used to have another result, returns that.

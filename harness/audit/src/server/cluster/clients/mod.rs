@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::plan::declarations::defaults::CRASH;
 use tribunal_engine::plan::generator::{Invocation, seq};
+use tribunal_engine::plan::workload::retries::without_serial;
 use tribunal_engine::plan::workload::{Options, Workload};
 use tribunal_engine::recovery::Ended;
 use tribunal_engine::run::system::{Completion, RunLog};
@@ -94,7 +95,7 @@ impl Clients {
             ..*options
         };
 
-        let (of_clients, listing) = match run.plan.settings.own_workload(entry) {
+        let (mut of_clients, listing) = match run.plan.settings.own_workload(entry) {
             Some(table) => {
                 plugins::workload::build(entry.name, table, options, &run.input, |command| {
                     run.program(None, command.get_ref(), &BTreeMap::new(), "operations")
@@ -112,6 +113,7 @@ impl Clients {
                 Listing::default(),
             ),
         };
+        of_clients.generator = run.plan.with_witnesses(of_clients.generator);
         let workload = run.plan.with_commands(
             run.plan.paced(of_clients, &run.input),
             &self.commands.turns,
@@ -132,10 +134,14 @@ impl Clients {
         let mut invocation = invocation.clone();
         invocation.process += self.threads[thread].number_offset;
         let ids = self.retries.begin(&invocation, self.threads.len());
-        if self.retries.is_retry(thread) {
+        if run.plan.retries() {
+            invocation.call = without_serial(call);
+        }
+        if !self.retries.is_retry(thread) {
+            let numbered = (invocation.call != *call).then(|| call.value.clone());
+            run.log.note_call(invocation.process, called_us, numbered);
+        } else if !run.recovery.has_begun() {
             run.log.note_retry(thread, call, called_us);
-        } else {
-            run.log.note_call(invocation.process, called_us);
         }
         if self.threads[thread].program.is_none() {
             // The clients of the warm-up are not in the history, and share the logs of the first ones that are.
@@ -147,7 +153,7 @@ impl Clients {
             self.start_client(run, process);
         }
         self.note_begun(run);
-        let mut request = request_line(run, invocation.process, call);
+        let mut request = request_line(run, invocation.process, &invocation.call);
         if run.plan.sends_ids() {
             request = codec::with_ids(&request, ids);
         }
@@ -249,7 +255,9 @@ impl Clients {
                 nodes.accepting = router.record(run, &ended);
             }
             // A node may answer a retry from its memory, which shows nothing about its health.
-            if !is_retry {
+            if is_retry {
+                self.retries.last = Some(ended);
+            } else {
                 run.count_update_of_new_member(&ended);
                 run.record_operation(ended);
             }
@@ -286,14 +294,20 @@ impl Clients {
                     _ => Reply::Unknown,
                 },
             };
-            self.retries.end_retry(operation, attempt);
+            self.retries.end_retry(operation.thread, attempt);
             return true;
         }
 
         if run.plan.retries() && run.has_begun && run.recovery.healed_us.is_none() {
-            let (declarations, position) = (run.plan.declarations(), run.log.events().len());
+            if kind == Kind::Ok && !run.plan.declarations().is_read(&operation.call) {
+                let nodes = Vec::from_iter((0..self.threads.len()).map(|it| self.node_of(run, it)));
+                let is_beside = |other: usize| nodes[other] == nodes[operation.thread];
+                self.retries.overtake(operation.thread, is_beside);
+            }
+
+            let end = (run.log.events().len(), run.now_us());
             self.retries
-                .end_first(declarations, operation, kind, position);
+                .end_first(run.plan.declarations(), operation.thread, kind, end);
         }
         run.log
             .complete(operation.process, kind, &operation.call, value);

@@ -161,7 +161,8 @@ impl Generator for Routed {
     fn op(&mut self, context: &mut Context) -> Next {
         let (state, now_us) = (&mut *self.router.lock(), context.time_us);
         state.first_service.advance(now_us);
-        let end_us = self.length_us.saturating_add(state.first_service.waited_us);
+        let waited_us = state.first_service.waited_us + context.waited_us;
+        let end_us = self.length_us.saturating_add(waited_us);
         if now_us >= end_us {
             state.first_service.end();
             return Next::Done;

@@ -77,6 +77,14 @@ impl Membership {
         self.empty.and(self.outside()).or(self.probed)
     }
 
+    /// Returns whether some of the replicas are a majority, whichever requests with unknown outcomes still take effect. A
+    /// node that is joining may need any other for that, so it does not count.
+    pub(crate) fn is_sure_majority(&self, present: NodeSet, replicas: NodeSet) -> bool {
+        let (doubtful, working) = (self.roster.doubtful, present.without(self.joining));
+        let worst = replicas.or(doubtful).without(working.and(doubtful));
+        worst.has_majority_in(working)
+    }
+
     /// Returns whether a node may exit with an error, because it is not a member or may think so.
     pub(crate) fn excuses_exit(&self, node: NodeId) -> bool {
         self.outside().contains(node) || !self.is_final && self.joining.contains(node)
@@ -133,5 +141,25 @@ impl RunContext {
         if has_served || !self.plan.client_nodes().contains(&node) {
             self.evidence.counts.add(Obligation::NewMemberServed, 1);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_is_sure_only_if_no_open_request_can_undo_it() {
+        let set = |nodes: &[u16]| NodeSet::from_iter(nodes.iter().copied().map(NodeId));
+        let is_sure = |members, doubtful: &[u16], joining: &[u16]| {
+            let mut membership = Membership::default();
+            (membership.roster.doubtful, membership.joining) = (set(doubtful), set(joining));
+            let replicas = NodeSet::all(members);
+            membership.is_sure_majority(replicas.without(set(&[0])), replicas)
+        };
+
+        assert!(is_sure(3, &[], &[]) && is_sure(3, &[0], &[]));
+        assert!(!is_sure(3, &[1], &[]) && !is_sure(3, &[3], &[]) && !is_sure(3, &[], &[2]));
+        assert!(is_sure(4, &[1], &[]) && is_sure(4, &[4], &[]));
     }
 }

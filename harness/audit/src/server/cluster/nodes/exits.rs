@@ -15,13 +15,13 @@ use super::hints::start_hint;
 use super::{BootstrapState, Nodes};
 use crate::Time;
 use crate::config::group::{Probe, Restart};
-use crate::omissions::ERROR_EXCUSED;
+use crate::omissions::{ERROR_EXCUSED, EXIT_UNEXPLAINED};
 use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::{NodeExit, Stopped};
 use crate::server::cluster::context::RunContext;
 use crate::server::crash::{Crash, Occasion, output_since};
 use crate::server::exit_rules::{
-    Exit, Judgement, Manner, Period, Rules, crash_in_stop, is_child_crash,
+    Exit, Judgement, Manner, Period, Rules, crash_in_stop, is_child_crash, is_recurring,
 };
 use crate::server::failure::{exited_early, failed, failed_with_log, went_to_background};
 use crate::server::logs::reports::signal_in_shell_message;
@@ -198,12 +198,17 @@ impl Nodes {
             retries.postpone(outage_pause(run));
         }
 
-        if run.has_begun || !status.success() {
+        let is_recurring = is_recurring(&self.exits.recorded[&node]);
+        let node = run.plan.settings.label(node);
+        if is_recurring {
+            run.evidence.omit(EXIT_UNEXPLAINED.with(format!(
+                "{node} exited again and again without a fault ({status}), and only its restart policy hid that: see its log"
+            )));
+        } else if run.has_begun || !status.success() {
             run.evidence.omit(ERROR_EXCUSED.case(
                 "restarted-by-policy",
                 format!(
-                    "{node} exited ({status}) and was restarted by its policy: without `restart`, that is a failure",
-                    node = run.plan.settings.label(node)
+                    "{node} exited ({status}) and was restarted by its policy: without `restart`, that is a failure"
                 ),
             ));
         }

@@ -9,7 +9,7 @@ use tribunal_checkers::transactions::level::Precedence;
 use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
-use tribunal_engine::plan::workload::witnesses::{most_exposed, spare_key};
+use tribunal_engine::plan::workload::witnesses::{most_exposed, of_all_ages, spare_key};
 use tribunal_engine::recovery::progress::Watch;
 use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
 use tribunal_histories::{EventRecord, History, Kind, NodeId, NodeSet, Process, Value};
@@ -19,8 +19,11 @@ use crate::omissions::KEY_NOT_COMPARED;
 use crate::output::shown;
 use crate::server::judge::history_so_far;
 
-/// The most witness keys that are read.
-const WITNESSES_MAX: usize = 64;
+/// The most witness keys that are read for their age, and for the faults near them. If reads may be stale, only these
+/// reads can show a loss, so there are more.
+const OLD_WITNESSES_MAX: usize = 6;
+const EXPOSED_WITNESSES_MAX: usize = 12;
+const STALE_WITNESSES_MAX: usize = 64;
 
 /// The number of keys that are read at a time. A round ends with the first such batch that has not converged.
 const BATCH: usize = 4;
@@ -40,6 +43,8 @@ struct Comparison<'a> {
     /// The name of the workload's read.
     read: &'static str,
     keys: Vec<Value>,
+    /// Those among them that the workload's final reads leave out.
+    witnesses: BTreeSet<Value>,
     answers: BTreeMap<Value, Answers>,
 }
 
@@ -106,9 +111,9 @@ impl Recovery<'_> {
         // A script may lack its final reads.
         let may_lag = run.plan.allows_stale_reads();
         if !may_lag && !run.is_scripted() {
-            comparison
-                .keys
-                .retain(|it| comparison.answers.contains_key(it));
+            comparison.keys.retain(|it| {
+                comparison.answers.contains_key(it) || comparison.witnesses.contains(it)
+            });
         }
         if may_lag {
             comparison.answers.clear();
@@ -168,12 +173,18 @@ impl Recovery<'_> {
         let (usual, witnesses): (Vec<_>, Vec<_>) = objects
             .updated_keys()
             .partition(|it| plan.has_own_workload() || usual.contains(it.0));
-        let mut keys = Vec::from_iter(usual.into_iter().map(|it| it.0.clone()));
-        keys.extend(
-            most_exposed(history, witnesses)
-                .into_iter()
-                .take(WITNESSES_MAX),
-        );
+        let mut old = of_all_ages(witnesses.clone(), OLD_WITNESSES_MAX);
+        let mut sample = most_exposed(history, witnesses);
+        sample.truncate(if plan.allows_stale_reads() {
+            STALE_WITNESSES_MAX
+        } else {
+            EXPOSED_WITNESSES_MAX
+        });
+        old.retain(|it| !sample.contains(it));
+        sample.append(&mut old);
+
+        let usual = usual.into_iter().map(|it| it.0);
+        let keys = Vec::from_iter(usual.chain(&sample).cloned());
 
         let read = read.unwrap_or("read");
         Some(Comparison {
@@ -182,6 +193,7 @@ impl Recovery<'_> {
             objects,
             read,
             keys,
+            witnesses: sample.into_iter().collect(),
         })
     }
 
@@ -301,13 +313,16 @@ impl Recovery<'_> {
             self.call(calls);
 
             answers.extend(self.answers_since(first, read));
-            let served = self
-                .attempts()
-                .iter()
-                .filter(|it| it.kind == Kind::Ok && it.call.function == read);
-            nodes = nodes.and(served.map(|it| it.node).collect());
+            nodes = nodes.and(self.readers(read));
         }
         comparison.answers.extend(answers);
+    }
+
+    /// Returns the nodes that have served a read since the faults.
+    fn readers(&self, read: &str) -> NodeSet {
+        let attempts = self.attempts().iter();
+        let served = attempts.filter(|it| it.kind == Kind::Ok && it.call.function == read);
+        served.map(|it| it.node).collect()
     }
 
     fn answers_since(&self, first: usize, read: &str) -> BTreeMap<Value, Answers> {

@@ -65,7 +65,7 @@ impl Recovery<'_> {
         distinct.map(|it| (it.thread, it.call.clone())).collect()
     }
 
-    /// Makes the first final operations.
+    /// Makes the first final operations. Some runs then idle, and make them again.
     pub(super) fn read(&mut self, finals: Box<dyn Generator>) {
         let watch = self.watch_of_finals();
         let log = &self.cluster.run.log;
@@ -82,12 +82,16 @@ impl Recovery<'_> {
                 .iter()
                 .all(|it| declarations.may_be_repeated(&it.1));
             if are_repeatable && !self.is_hung() && !self.cluster.run.waiting.is_abandoned {
-                self.perform(finals);
+                self.perform(finals.clone());
             }
             // A script that hangs makes its own retries.
             if !self.is_hung() {
                 last_event = self.cluster.run.log.events().len();
             }
+        }
+        if self.idle() {
+            self.perform(finals);
+            last_event = self.cluster.run.log.events().len();
         }
 
         self.finals.end = self.attempts().len();

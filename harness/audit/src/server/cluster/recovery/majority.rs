@@ -44,7 +44,8 @@ impl Cluster {
             ends.extend(
                 fault
                     .remedy()
-                    .filter(|_| !matches!(fault, Fault::ClockBump { .. })),
+                    .filter(|_| !matches!(fault, Fault::ClockBump { .. }))
+                    .filter(|_| fault.member_change().is_none()),
             );
             if let Fault::Partition(grudge) = fault {
                 cut = grudge;
@@ -55,23 +56,27 @@ impl Cluster {
         let mut away = NodeSet::from_iter(stopped.map(|it| it.id));
         if !ends.is_empty() {
             away = away.or(isolated(cut, replicas));
+            let present = replicas.without(away);
             let is_clean = cut
                 .links()
-                .all(|(at, from)| away.contains(at) || away.contains(from));
+                .all(|(at, from)| !present.contains(at) || !present.contains(from));
             if !is_clean || ends.iter().any(|it| *it != Fault::Heal) {
                 return None;
             }
         }
+        let away = away.and(replicas);
         (!away.is_empty() && 2 * away.len() < replicas.len()).then_some(away)
     }
 
-    fn has_fixed_replicas(&self) -> bool {
-        let (plan, tables) = (&self.run.plan, &self.run.plan.settings.tables);
-        plan.routes_operations()
+    /// Returns the replicas of the cluster, if it has one set of them, and no change of members is undecided.
+    fn known_replicas(&self) -> Option<NodeSet> {
+        let (plan, membership) = (&self.run.plan, &self.run.membership);
+        let is_known = plan.routes_operations()
             && plan.schedule.is_empty()
             && plan.replica_sets(NodeSet::EMPTY).len() == 1
-            && tables.membership.is_none()
-            && tables.bootstrap.is_none()
+            && plan.settings.tables.bootstrap.is_none()
+            && !membership.members().is_changing;
+        is_known.then(|| NodeSet::all(plan.nodes).without(membership.outside()))
     }
 
     /// Returns the work of the majority, if it must serve now.
@@ -81,26 +86,33 @@ impl Cluster {
         let is_damaged = nodes.has_crashed()
             || !nodes.with_damaged_data().is_empty()
             || fault_for_operator(run, nodes).is_some();
-        if !self.has_fixed_replicas() || is_damaged || !can_prove_stall(run) {
+        if is_damaged || !can_prove_stall(run) {
             return None;
         }
 
-        let replicas = NodeSet::all(plan.nodes);
+        let replicas = self.known_replicas()?;
         let away = self.absent_minority(replicas)?;
+        let present = replicas.without(away);
+        if !run.membership.is_sure_majority(present, replicas) {
+            return None;
+        }
+
         let outages = *plan.outage_plans(replicas).first()?;
         let demand = Demand::new(&outages, &run.recovery.baseline);
         let was_survived = away.len() <= demand.size
             && demand.needed.len() <= 1
             && demand.needed.and(away).is_empty();
 
-        let has_leader = nodes.leaders(run).iter().any(|it| !away.contains(*it));
+        let has_leader = nodes.leaders(run).iter().any(|it| present.contains(*it));
         let promises_failover =
             away.len() <= outages.tolerates || outages.has_down_max && demand.needed.is_empty();
-        // With slow disks, a correct majority may never finish an election.
-        let can_elect = promises_failover && run.profile.timing.rare_work_us == 0;
+        // With slow disks, a correct majority may never finish an election. Nor may one that has missed a change of members.
+        let can_elect = promises_failover
+            && run.profile.timing.rare_work_us == 0
+            && run.membership.roster.earlier.is_empty();
 
         (was_survived && (has_leader || can_elect))
-            .then(|| Work::new(Part::Quorum(away), replicas.without(away), Blame::Certain))
+            .then(|| Work::new(Part::Quorum(away), present, Blame::Certain))
     }
 
     /// Returns whether a rotation should wait for its majority, which has stalled.

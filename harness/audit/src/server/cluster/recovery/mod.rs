@@ -14,8 +14,10 @@ mod convergence;
 mod eventually;
 mod finals;
 mod followers;
+mod idle;
 mod majority;
 pub(super) mod patience;
+mod retries;
 mod system;
 
 use std::collections::BTreeMap;
@@ -32,6 +34,7 @@ use tribunal_histories::{NodeId, NodeSet};
 use tribunal_virtual_time::threads::ThreadState;
 
 use self::finals::reads_first;
+pub(crate) use self::idle::IDLE_MAX_US;
 use super::Cluster;
 use super::faults::bootstrap::fault_for_operator;
 use crate::server::ablation::EvidenceSource;
@@ -152,11 +155,13 @@ impl<'a> Recovery<'a> {
         }
 
         operations::examine(self);
+        self.settle_retries();
         let Cluster { run, nodes, .. } = &*self.cluster;
         if !self.needs_operator() && run.plan.trial.is_none() {
             let (sets, upgraded) = (run.plan.replica_groups(), nodes.upgraded(run));
             replicas::examine(self, &sets, upgraded);
             reliability::examine(self);
+            recovery::recurring::examine(self);
             recovery::background::examine(self);
             self.await_once_only_lines();
         }

@@ -2,7 +2,7 @@
 
 use tribunal_checkers::properties::events::ReplicaPosition;
 use tribunal_engine::plan::generator::{Call, Context, scripted, sleep};
-use tribunal_engine::plan::nemesis::{DiskLoss, Fault};
+use tribunal_engine::plan::nemesis::Fault;
 use tribunal_engine::recovery::{Ended, Hold, Job, Pool, Record, Recoverable, Stall, Work};
 use tribunal_engine::run::system::inject;
 use tribunal_histories::{NodeId, NodeSet};
@@ -166,22 +166,6 @@ impl Recoverable for Recovery<'_> {
             .filter(|it| it.waited_us >= waited_us)
             .filter_map(|it| it.timeout_us)
             .collect()
-    }
-
-    fn restart_all(&mut self) -> bool {
-        let exposed = NodeSet::all(self.cluster.nodes.exposed_count(&self.cluster.run));
-        let nodes = || self.members().and(exposed).iter().collect();
-        let loss = DiskLoss::Nothing;
-        for fault in [
-            Fault::Kill {
-                nodes: nodes(),
-                loss,
-            },
-            Fault::Restart { nodes: nodes() },
-        ] {
-            self.inject(&fault);
-        }
-        self.can_probe()
     }
 
     fn report(&mut self, stalls: Vec<Stall>) {

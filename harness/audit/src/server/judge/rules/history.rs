@@ -110,7 +110,7 @@ pub(super) const ROWS: &[Row] = &[
     Row {
         rule: "a retry must not deny that a comparison has succeeded",
         subject: "retry = true",
-        events: "write x 1 ok\n cas x [1,2] ok\n retry 2 mismatch\n heal\n read x 2 ok",
+        events: "write x 1 ok\n cas x [1,2] ok\n retry 2 no\n heal\n 2 times cas x [7,7] fail:no\n read x 2 ok",
         answer: Answer::Invalid,
         text: "was told that it had failed",
         ..PLAIN
@@ -122,12 +122,17 @@ pub(super) const ROWS: &[Row] = &[
         ..PLAIN
     },
     Row {
-        rule: "an error that only comparisons of other values get is a mismatch",
+        rule: "the words of an error do not make it a mismatch",
         subject: "retry = true",
-        events: "write x 1 ok\n cas x [1,2] ok\n retry 2 no\n 12 times cas x [7,8] fail:no\n heal
-                 12 times write y 1 ok\n read x 2 ok",
-        answer: Answer::Invalid,
-        text: "was told that it had failed",
+        events: "write x 1 ok\n cas x [1,2] ok\n retry 1 ok\n retry 2 mismatch\n heal
+                 2 times cas x [7,7] fail:no\n read x 2 ok",
+        ..PLAIN
+    },
+    Row {
+        rule: "an error that the retry of a write gets too is a refusal",
+        subject: "retry = true",
+        events: "write x 1 ok\n cas x [1,2] ok\n retry 1 ok\n retry 1 no\n retry 2 no\n heal
+                 2 times cas x [7,7] fail:no\n read x 2 ok",
         ..PLAIN
     },
     Row {

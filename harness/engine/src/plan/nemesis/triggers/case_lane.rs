@@ -57,6 +57,8 @@ pub(super) struct Shared {
     pub(super) only: Option<NodeId>,
     /// A type for each family that must still occur.
     pub(super) missing: Vec<FaultType>,
+    /// True while the cluster has nothing at stake.
+    pub(super) awaits_update: bool,
     pub(super) rng: Draw,
 }
 
@@ -184,6 +186,7 @@ impl CaseLane {
             && self.successes < PROGRESS
             && now_us < self.due_us + patience_us;
         if awaits_progress
+            || run.awaits_update && self.case.needs_stake()
             || self.awaits_call(run)
             || begin_us > now_us + AHEAD_US
             || begin_us >= run.allowed.end_us
@@ -220,7 +223,7 @@ impl CaseLane {
         if self.case.start.needs_call() && self.armed.take().is_some() {
             self.case = self.cases.next()?;
         }
-        if !self.awaits_call(run) {
+        if !self.awaits_call(run) || run.awaits_update && self.case.needs_stake() {
             return None;
         }
 

@@ -108,6 +108,21 @@ pub(super) struct Case {
     pub(super) ordinal: u64,
 }
 
+impl Case {
+    /// Returns whether it [waits for an update](crate::plan::nemesis::Pacing). A case that the last fault times does not.
+    pub(super) fn needs_stake(&self) -> bool {
+        let can_lose_data = matches!(
+            self.fault.kind,
+            Kind::Crash | Kind::Partition | Kind::Pause | Kind::DiskError
+        );
+        let follows_last = matches!(
+            self.start,
+            Start::Overlap | Start::Handover | Start::Failover | Start::Recovery
+        );
+        can_lose_data && !follows_last
+    }
+}
+
 /// The endless sequence of a lane's cases.
 #[derive(Clone, Debug)]
 pub(super) struct Cases {

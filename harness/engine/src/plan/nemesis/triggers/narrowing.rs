@@ -1,4 +1,4 @@
-//! Limits a run to one or two families of faults, because one fault can mask another.
+//! Limits a run to a few families of faults, because one fault can mask another.
 //!
 //! For example, a paused leader corrupts its state in memory. In a run with all families, a restart soon repairs that. So a
 //! search has a short run with only `pause`, and some rotations with only `partition` and `pause`.
@@ -37,6 +37,18 @@ impl AllowedFaults {
     /// Lists the families that get a run of their own.
     pub(super) fn single_families(&self) -> Vec<&'static str> {
         self.families_of(&ORDER)
+    }
+
+    /// Draws two or three families, of which one causes outages, if there are more than that.
+    pub(super) fn few_families(&self, rng: &mut Draw) -> Option<Vec<&'static str>> {
+        let outages = self.families_of(&[Kind::Crash, Kind::Partition, Kind::Pause]);
+        let outage = *outages.get(rng.index(outages.len()))?;
+
+        let mut names = self.single_families();
+        rng.shuffle(&mut names);
+        names.sort_by_key(|it| *it != outage);
+        let count = 2 + rng.index(2);
+        (names.len() > count).then(|| names[..count].to_vec())
     }
 
     /// Draws one family for the outages of a rotation, and at most one other. Neither restarts a node.

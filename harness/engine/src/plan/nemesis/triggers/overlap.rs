@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use tracing::debug;
 use tribunal_core::draw::Draw;
-use tribunal_histories::{Kind, NodeId};
+use tribunal_histories::{Kind, NodeId, NodeSet};
 
 use super::allowed::{AllowedFamily, AllowedFaults, Topology};
 use super::calls::{CallTrigger, Sites, SystemCall};
@@ -25,9 +25,9 @@ use super::outage_limit::OutageLimit;
 use super::profiles::{
     AT_TIMES, FaultProfile, HELD_AT_LOCKS, NO_UPGRADE_PPM, OPERATIONS, ROTATION, SMALL_JUMPS_PPM,
 };
-use super::rotation::{Rotation, RoundScript};
+use super::rotation::{Rotation, RotationRound, RoundScript};
 use crate::plan::ablation::Technique;
-use crate::plan::choices::{SeedChoices, is_narrow_rotation};
+use crate::plan::choices::{SeedChoices, is_narrow_mix, is_narrow_rotation};
 use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::context::{NemesisContext, Outcome};
 use crate::plan::nemesis::family::{Plan, PlanRound, delayed};
@@ -37,6 +37,9 @@ use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
 use crate::plan::stream::Stream;
 use crate::util::log::NEMESIS;
+
+/// The number of minorities that a look takes away. Every follower is then part of a bare majority at least once.
+const LOOKS: usize = 2;
 
 #[derive(Clone, Debug)]
 pub(crate) struct OverlappingLanes {
@@ -55,8 +58,7 @@ pub(crate) struct OverlappingLanes {
     /// False until the lanes are used. A warm-up or a script discards those of its seed.
     has_begun: bool,
     pub(crate) is_held_back: bool,
-    /// When an operation last succeeded.
-    served_us: Option<u64>,
+    pub(crate) is_suspended: bool,
     /// When a race is given up for other lanes, because no node has shown a second thread.
     gives_up_us: Option<u64>,
 }
@@ -102,7 +104,7 @@ impl OverlappingLanes {
             quarter_us: allowed.end_us.saturating_sub(allowed.begin_us) / 4,
             has_begun: false,
             is_held_back: false,
-            served_us: None,
+            is_suspended: false,
             gives_up_us: (profile.name == Technique::Race)
                 .then_some(now_us.max(scale_us) + scale_us),
             run: Shared {
@@ -111,6 +113,7 @@ impl OverlappingLanes {
                 losses: rng.subset(allowed.losses()),
                 only: has_one_target.then(|| NodeId::from_index(turn % allowed.nodes)),
                 missing: Vec::new(),
+                awaits_update: false,
                 rng: Stream::OVERLAP_ROUNDS.of(seed),
                 allowed,
             },
@@ -294,7 +297,6 @@ impl OverlappingLanes {
             rotation.note_outcome(outcome, self.run.lengths.scale_us);
         }
         if outcome.kind == Kind::Ok {
-            self.served_us = Some(outcome.ended_us);
             for lane in &mut self.lanes {
                 lane.note_success(outcome.ended_us);
             }
@@ -303,23 +305,56 @@ impl OverlappingLanes {
 
     /// Moves the rotation on, and returns its next faults.
     pub(crate) fn rotate(&mut self, context: &NemesisContext) -> Plan {
+        let may_move = self.may_rotate();
         let rotation = self
             .rotation
             .as_mut()
-            .filter(|it| it.has_begun() || !self.is_held_back);
+            .filter(|it| may_move && (it.has_begun() || !self.is_held_back));
         rotation.map_or_else(Plan::new, |it| it.poll(&mut self.run, context))
     }
 
-    /// Returns whether new faults wait, because the cluster has not served for a while.
-    fn awaits_service(&self, now_us: u64) -> bool {
-        if self.is_held_back || self.rotation.as_ref().is_some_and(Rotation::has_stalled) {
-            return true;
-        }
-        let Some((scale_us, served_us)) = self.run.allowed.time_scale_us.zip(self.served_us) else {
+    /// Returns whether a rotation may begin its next round. One whose outages have a limit always does.
+    fn may_rotate(&self) -> bool {
+        !self.is_suspended || self.run.allowed.longest_us < u64::MAX
+    }
+
+    /// Makes outages wait until there is something at stake, or lets them go on.
+    pub(crate) fn await_update(&mut self, awaits_update: bool) {
+        self.run.awaits_update = awaits_update;
+    }
+
+    /// Returns whether all new faults wait.
+    fn are_held_back(&self) -> bool {
+        self.is_held_back
+            || self.is_suspended
+            || self.rotation.as_ref().is_some_and(Rotation::has_stalled)
+    }
+
+    /// Ends the lanes, and then makes the cluster depend on each follower in turn, with hardly any updates. More of them
+    /// would bring a new snapshot, which repairs a follower that is stuck. Returns false if no node may be taken away.
+    pub(crate) fn look(&mut self, begin_us: u64, context: &NemesisContext) -> bool {
+        let allowed = &self.run.allowed;
+        if allowed.topology != Topology::Replicas || !allowed.can_rotate() {
             return false;
-        };
-        let patience_us = 2 * scale_us..6 * scale_us + self.run.allowed.recovery_us;
-        self.profile.awaits_service && patience_us.contains(&now_us.saturating_sub(served_us))
+        }
+
+        // A new leader may have another snapshot, so the present one goes last.
+        let members = NodeSet::all(context.nodes).without(allowed.members.spares);
+        let mut nodes = Vec::from_iter(members.iter());
+        nodes.sort_by_key(|it| context.leaders.contains(it));
+        let minorities = nodes.chunks(allowed.minority_of(nodes.len())).take(LOOKS);
+        let rounds = minorities.map(|it| RotationRound::look(it, allowed, context));
+
+        self.rotation = Some(Rotation::following(RoundScript {
+            begin_us,
+            rounds: rounds.collect(),
+            ..RoundScript::default()
+        }));
+        self.lanes.clear();
+        self.run.missing.clear();
+        (self.slow_network, self.gives_up_us) = (None, None);
+        self.run.allowed.end_us = begin_us + ROTATION.length * self.run.lengths.scale_us;
+        true
     }
 
     /// Continues under another seed. A rotation goes on, and so do the lanes of half of the other branches.
@@ -349,7 +384,7 @@ impl OverlappingLanes {
             self.upgrades
                 .extract_if(.., |it| it[0].0 <= now_us + AHEAD_US),
         );
-        if self.awaits_service(now_us) {
+        if self.are_held_back() {
             return rounds;
         }
 
@@ -427,7 +462,7 @@ impl OverlappingLanes {
                 .iter_mut()
                 .flat_map(|it| it.triggers.drain(..)),
         );
-        if self.awaits_service(now_us) {
+        if self.are_held_back() {
             self.gives_up_us = self
                 .gives_up_us
                 .and(Some(now_us + self.run.lengths.scale_us));
@@ -444,6 +479,7 @@ impl OverlappingLanes {
     /// Plans the rounds for a trigger that has fired at a node, with their times since the start.
     pub(crate) fn fire(&mut self, call: &SystemCall, context: &NemesisContext) -> Vec<Plan> {
         self.gives_up_us.take_if(|_| call.sites == Sites::OTHER);
+        let may_rotate = self.may_rotate();
         match self.lanes.get_mut(call.lane) {
             Some(lane) if context.time_us < self.run.allowed.end_us => {
                 lane.fire(call, &mut self.run, context)
@@ -452,6 +488,7 @@ impl OverlappingLanes {
             None => Vec::from_iter(
                 self.rotation
                     .as_mut()
+                    .filter(|_| may_rotate)
                     .map(|it| it.fire(call, &mut self.run, context)),
             ),
         }
@@ -466,6 +503,11 @@ fn narrow(allowed: &mut AllowedFaults, profile: Technique, seed: u64, rng: &mut 
             let is_narrow =
                 allowed.uses(Technique::Simple) && is_narrow_rotation(allowed.turn(seed));
             allowed.families_without_restarts(rng).filter(|_| is_narrow)
+        }
+        Technique::Mixed
+            if allowed.time_scale_us.is_some() && is_narrow_mix(allowed.turn(seed)) =>
+        {
+            allowed.few_families(rng)
         }
         _ => return false,
     };

@@ -166,8 +166,6 @@ pub(crate) struct FaultProfile {
     pub(crate) length: u64,
     /// True if faults of any kind are added in the last quarter, to expose damage.
     pub(super) ends_mixed: bool,
-    /// True if new faults wait while the cluster does not serve.
-    pub(super) awaits_service: bool,
     pub(super) half_scale_ppm: u32,
     pub(super) slow_network_ppm: u32,
     /// The chance of a lane with the user's own faults and changes of members.
@@ -200,7 +198,6 @@ const CHAINS: FaultProfile = FaultProfile {
     tests_leases: false,
     length: 13,
     ends_mixed: false,
-    awaits_service: false,
     half_scale_ppm: 0,
     slow_network_ppm: 100_000,
     operator_ppm: 500_000,
@@ -231,7 +228,6 @@ const MIXED: FaultProfile = FaultProfile {
         (&[NOISE], 500_000),
         (&[LATE_MESSAGES], 500_000),
     ],
-    awaits_service: true,
     half_scale_ppm: 500_000,
     slow_network_ppm: 333_000,
     one_service_ppm: 0,
@@ -298,7 +294,6 @@ const RACE: FaultProfile = FaultProfile {
     slow_network_ppm: 0,
     read_back_ppm: 400_000,
     ends_mixed: true,
-    awaits_service: false,
     ..MIXED
 };
 

@@ -9,6 +9,7 @@ use crate::plan::nemesis::family::{Plan, delayed};
 use crate::plan::nemesis::fault::{DiskLoss, Fault};
 use crate::plan::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::plan::nemesis::shape::Shape;
+use crate::plan::nemesis::triggers::allowed::AllowedFaults;
 use crate::plan::nemesis::triggers::case_lane::Shared;
 use crate::plan::nemesis::triggers::cases::Length;
 use crate::plan::nemesis::triggers::fault_types::{FaultType, Kind};
@@ -91,6 +92,30 @@ impl RotationRound {
         Self {
             updates: 1,
             ..Self::default()
+        }
+    }
+
+    /// Returns a round that only takes a minority away, in the gentlest way, until the others serve.
+    pub(crate) fn look(
+        minority: &[NodeId],
+        allowed: &AllowedFaults,
+        context: &NemesisContext,
+    ) -> Self {
+        let away = NodeSet::from_iter(minority.iter().copied());
+        let nodes = away.iter().collect();
+        let fault = if allowed.can_hit_one(FamilyKind::Partition) {
+            Fault::Partition(Shape::One.cut(away, context.nodes))
+        } else if allowed.can_hit_one(FamilyKind::Pause) {
+            Fault::Pause { nodes }
+        } else {
+            let loss = DiskLoss::Nothing;
+            Fault::Kill { nodes, loss }
+        };
+
+        Self {
+            away,
+            faults: vec![(0, fault)],
+            ..Self::healed()
         }
     }
 

@@ -1,0 +1,48 @@
+//! Counts the errors of a run that no election and no restart explains. [`recurring`](super::recurring) follows them up.
+
+use std::collections::BTreeMap;
+
+use tribunal_histories::NodeId;
+
+use super::work::error_pattern;
+use super::workload::{Ended, Reply};
+
+/// The errors that nodes gave between two successes, without a fault beginning or ending meanwhile.
+#[derive(Debug, Default)]
+pub(super) struct StrayErrors(pub(super) BTreeMap<NodeId, NodeErrors>);
+
+#[derive(Debug, Default)]
+pub(super) struct NodeErrors {
+    pub(super) operations: u32,
+    /// The number of faults at the last operation, if that was a success, or the only error since one.
+    served_after: Option<usize>,
+    /// That error, and the kind of its operation.
+    last: Option<(String, &'static str)>,
+    /// For each pattern, how often it came, and to which kind of operation last.
+    pub(super) counts: BTreeMap<String, (u32, &'static str)>,
+}
+
+impl StrayErrors {
+    /// Records an operation of a kind that a healthy system does not refuse.
+    pub(super) fn add(&mut self, ended: &Ended, kind: &'static str) {
+        let node = self.0.entry(ended.node).or_default();
+        let last = node.last.take();
+        let is_calm = node.served_after.take() == Some(ended.faults);
+        node.operations += 1;
+
+        match (ended.reply(), last) {
+            (Reply::Done, last) => {
+                if let Some((pattern, kind)) = last.filter(|_| is_calm) {
+                    let count = node.counts.entry(pattern).or_insert((0, kind));
+                    *count = (count.0 + 1, kind);
+                }
+                node.served_after = Some(ended.faults);
+            }
+            (_, None) if is_calm && !ended.is_timeout => {
+                node.last = Some((error_pattern(&ended.value), kind));
+                node.served_after = Some(ended.faults);
+            }
+            _ => {}
+        }
+    }
+}
