@@ -6,6 +6,7 @@
 //! | sees call sites | | x | | x | | x | | x | |
 //! | tests the installation | | x | | | x | | | x | |
 //! | outlasts a stated timer | | x | | | | x | | | |
+//! | idles after its faults | | | x | | | | | | |
 //!
 //! Periods with a common factor are correlated, so all of them are in this file. Independent choices use a
 //! [stream](super::stream) instead. Stored runs name only their seed, so changing a period changes them.
@@ -17,6 +18,8 @@ use super::lineage::{DEPTHS, Depth, SEEDS_PER_BLOCK};
 const SEQUENTIAL: Period = Period { every: 8, first: 0 };
 /// The roots of warm runs, and the turns of the fault profile `race`, are among these seeds.
 const CALL_SITES: Period = Period { every: 2, first: 1 };
+/// Not the first run of a search, which is its longest already. These seeds have a fault profile with crashes.
+const IDLING: Period = Period { every: 8, first: 2 };
 /// The period is odd, so that runs of every fault profile test the installation.
 const INSTALLATION: Period = Period { every: 3, first: 1 };
 const STATED_TIMER: Period = Period { every: 4, first: 1 };
@@ -128,7 +131,7 @@ impl SeedChoices {
             sabotages_early: EARLY_SABOTAGE.contains(seed),
             reseeds_world: NEW_WORLD_SEED.contains(seed),
             redraws_lanes: seed & NEW_LANES_BIT != 0,
-            idle_turn: (SEQUENTIAL.contains(seed)).then_some(seed / SEQUENTIAL.every),
+            idle_turn: IDLING.contains(seed).then_some(seed / IDLING.every),
             warm_up_depth: DEPTHS[(seed / CALL_SITES.every) as usize % DEPTHS.len()],
             position: (seed % SEEDS_PER_BLOCK) as usize,
             fault_profile: Turn(seed),

@@ -4,8 +4,9 @@
 //!
 //! | second | what happens |
 //! |---|---|
-//! | 0.4 | The node is killed, and restarts at once. The clock of the faults stops. |
-//! | 2.9 | A write is acknowledged. The clock goes on, and the run gets 2.5 s longer. |
+//! | 0.4 | The node is killed, and restarts at once. The next kill waits. |
+//! | 1.4 | The wait is unusually long, so the clock of the faults stops. |
+//! | 2.9 | A write is acknowledged. The clock goes on, and the run gets 1.5 s longer. |
 //! | 3.3 | The node is killed. By chance, the next outage need not wait. |
 //! | 3.7 | It is killed again, during its recovery. This kill has nothing at stake. |
 
@@ -18,6 +19,9 @@ use crate::plan::stream::Stream;
 
 /// The longest wait for an update, while no node is away.
 const PATIENCE_US: u64 = 10_000_000;
+
+/// The part of each wait that does not extend the run. Its length already allows for an ordinary failover.
+const USUAL_WAIT_US: u64 = 1_000_000;
 
 /// The share of outages after which the next does not wait, and so may hit an election or a recovery.
 const HASTY_PPM: u32 = 250_000;
@@ -46,7 +50,7 @@ impl Pacing {
     /// The most time that waits add to a run.
     pub const EXTENSION_MAX_US: u64 = 2 * PATIENCE_US;
 
-    /// Returns the pacing of a run whose waits do not count towards its length.
+    /// Returns the pacing of a run whose long waits do not count towards its length.
     pub fn extending(seed: u64) -> Self {
         Self {
             wait_left_us: Some(PATIENCE_US),
@@ -131,7 +135,10 @@ impl Pacing {
             return 0;
         }
 
-        let added_us = elapsed_us.min(self.extension_max_us - self.extension_us);
+        let waited_us = self.patience_us - left_us + elapsed_us;
+        let added_us = (waited_us.saturating_sub(USUAL_WAIT_US))
+            .min(elapsed_us)
+            .min(self.extension_max_us - self.extension_us);
         self.extension_us += added_us;
         added_us
     }
@@ -173,13 +180,21 @@ mod tests {
 
         let percent = 100 * pacing.at_stake("kill") / count;
         assert!((60..90).contains(&percent), "{percent} % of {count}");
+        assert_eq!(pacing.extension_us(), 0);
+    }
+
+    #[test]
+    fn a_slow_recovery_extends_the_run_up_to_a_limit() {
+        let (pacing, _) = kills(Pacing::extending(1), 3 * USUAL_WAIT_US);
+
         assert_eq!(pacing.extension_us(), Pacing::EXTENSION_MAX_US);
     }
 
     #[test]
     fn a_cluster_that_never_serves_is_waited_for_once() {
         let (pacing, count) = kills(Pacing::extending(1), u64::MAX);
-        assert_eq!((pacing.extension_us(), count), (PATIENCE_US, 500));
+        assert_eq!(pacing.extension_us(), PATIENCE_US - USUAL_WAIT_US);
+        assert_eq!(count, 500);
         assert_eq!(pacing.at_stake("kill"), 0);
 
         let (pacing, count) = kills(Pacing::within(3_000_000, 1), u64::MAX);
