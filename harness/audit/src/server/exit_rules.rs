@@ -78,6 +78,8 @@ pub(super) struct Exit {
     pub(super) failed_starts: u32,
     /// True if the run has had any fault so far.
     pub(super) follows_fault: bool,
+    /// True if this process has met no fault, and all other nodes are healthy.
+    pub(super) is_undisturbed: bool,
     /// True if the node was still starting when a fault hit the cluster.
     pub(super) is_start_disturbed: bool,
     /// True if the node is not known to be a member, or the cluster waits for a bootstrap.
@@ -243,8 +245,9 @@ pub(super) fn is_recurring(exits: &[Exit]) -> bool {
     let is_unexplained = |exit: &Exit| match exit.period {
         _ if exit.is_success => false,
         Period::Setup => false,
-        Period::Faults => !exit.follows_fault,
-        Period::Recovery => !exit.follows_fault || exit.failed_starts == 0,
+        _ if !exit.follows_fault => true,
+        Period::Faults => exit.is_undisturbed && exit.failed_starts == 0,
+        Period::Recovery => exit.failed_starts == 0,
     };
     matches!(exits, [.., previous, last] if is_unexplained(previous) && is_unexplained(last))
 }

@@ -17,6 +17,7 @@ const ERROR: Exit = Exit {
     uptime: Duration::ZERO,
     failed_starts: 0,
     follows_fault: true,
+    is_undisturbed: false,
     is_start_disturbed: false,
     lacks_cluster: false,
     has_bad_disk: false,
@@ -189,4 +190,21 @@ fn children_and_clients() {
     assert_eq!(client_crash(code(1), PANIC), None);
     assert_eq!(client_crash(code(1), SANITIZER), Some(code(1)));
     assert_eq!(client_crash(abort, ""), Some(abort));
+}
+
+#[test]
+fn an_exit_recurs_if_no_fault_explains_it_twice_in_a_row() {
+    let calm = Exit {
+        is_undisturbed: true,
+        ..ERROR
+    };
+    let before_serving = Exit {
+        failed_starts: 1,
+        ..calm
+    };
+
+    assert!(is_recurring(&[ERROR, calm, calm]));
+    assert!(is_recurring(&[calm, LATE]));
+    assert!(!is_recurring(&[calm, ERROR, calm]));
+    assert!(!is_recurring(&[calm, before_serving]));
 }

@@ -180,6 +180,16 @@ impl RunLog {
         &self.faults
     }
 
+    /// Returns the events that would end the current faults, apart from restarts and resumes.
+    pub fn remedies(&self) -> Vec<Fault> {
+        let mut ends = Vec::new();
+        for (_, fault) in &self.faults {
+            ends.retain(|end| end != fault);
+            ends.extend(fault.remedy().filter(|end| !ends.contains(end)));
+        }
+        ends
+    }
+
     /// Returns the faults, the holds, the events until all was healed, and some later ones, which move up by `delay_us`.
     #[must_use]
     pub fn with_finals(

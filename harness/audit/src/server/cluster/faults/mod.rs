@@ -139,12 +139,7 @@ impl Faults {
             return None;
         }
 
-        let mut ends = Vec::new();
-        for (_, fault) in run.log.injected() {
-            ends.retain(|end| end != fault);
-            ends.extend(fault.remedy().filter(|end| !ends.contains(end)));
-        }
-
+        let mut ends = run.log.remedies();
         ends.extend([
             Fault::Resume {
                 nodes: nodes.ids().collect(),

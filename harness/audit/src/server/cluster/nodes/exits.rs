@@ -93,6 +93,7 @@ impl Nodes {
             uptime: server.began.elapsed(),
             failed_starts: server.retries.count(),
             follows_fault: !run.log.injected().is_empty(),
+            is_undisturbed: self.is_undisturbed(run, node),
             is_start_disturbed: server.retries.is_allowed(),
             lacks_cluster: run.membership.excuses_exit(node)
                 || self.bootstrap_state != BootstrapState::Idle,
@@ -104,6 +105,17 @@ impl Nodes {
             exit,
             Crash::new(occasion, end.status, &server.start.log, &output),
         )
+    }
+
+    /// Returns whether the last process of a node has met no fault, and all other nodes are healthy.
+    fn is_undisturbed(&self, run: &RunContext, node: NodeId) -> bool {
+        let began = self[node].began.saturating_duration_since(run.start);
+        let last_fault = run.log.injected().last();
+        let mut others = self.iter().filter(|it| it.id != node && !it.has_completed);
+
+        last_fault.is_none_or(|it| Duration::from_micros(it.0) <= began)
+            && run.log.remedies().is_empty()
+            && others.all(|it| it.is_healthy() && !it.is_paused)
     }
 
     /// Judges an exit, and acts on the judgement.
