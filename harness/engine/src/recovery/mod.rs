@@ -16,6 +16,7 @@
 //! | [`fresh`] | examines a fresh copy, which gives the [`Baseline`] |
 //! | [`operations`], [`finals`] | require each kind of operation and each key at as many nodes |
 //! | [`reliability`], [`recurring`] | require them to succeed about as often, and without new errors |
+//! | [`soak`] | lets leaks and rare errors show before that |
 //! | [`outages`] | requires the system to survive as many outages |
 //! | [`replicas`], [`background`] | require replicas to catch up, and workers and locks to go on |
 //! | [`worn`] | excuses what also stops without faults |
@@ -37,6 +38,7 @@ pub mod recurring;
 pub mod reliability;
 pub mod replicas;
 mod shortfall;
+pub mod soak;
 pub mod stability;
 mod stray_errors;
 mod survival;

@@ -28,37 +28,37 @@ const RECURRING_US: u64 = 30_000_000;
 struct Suspect {
     node: NodeId,
     service: Service,
-    pattern: String,
     series: u32,
 }
 
-/// Returns the most frequent stray error that the fresh copy never gave. Only a thorough exam follows up a single one.
+/// Returns the latest stray error that the fresh copy never gave. Only a thorough exam follows up a single one.
 fn suspect(system: &dyn Recoverable) -> Option<Suspect> {
     let (record, nodes) = (system.record(), client_nodes(system));
     let count_min = if system.is_thorough() { 1 } else { 2 };
 
     let errors = record.stray_errors.0.iter();
-    let errors = errors.flat_map(|(node, of)| of.counts.iter().map(move |it| (*node, of, it)));
-    let unexplained = errors.filter(|(node, _, (pattern, (count, kind)))| {
-        let is_reliable = (record.baseline.of(kind)).is_some_and(|it| !it.is_flaky);
-        *count >= count_min
+    let errors = errors.flat_map(|(node, of)| of.patterns.iter().map(move |it| (*node, of, it)));
+    let unexplained = errors.filter(|(node, _, (pattern, error))| {
+        let is_reliable = (record.baseline.of(error.kind)).is_some_and(|it| !it.is_flaky);
+        let providers = record.providers(&Service::new(error.kind, None));
+        error.count >= count_min
             && is_reliable
             && !record.baseline.errors.contains(*pattern)
-            && (record.providers(&Service::new(kind, None)).and(nodes)).contains(*node)
-            && probes::is_inexhaustible(system, kind)
+            && providers.and(nodes).contains(*node)
+            && probes::is_inexhaustible(system, error.kind)
     });
 
-    let (node, of, (pattern, (count, kind))) = unexplained.max_by_key(|it| it.2.1.0)?;
+    let (node, of, (_, error)) = unexplained.max_by_key(|(_, _, (_, error))| error.at_us)?;
     Some(Suspect {
         node,
-        service: Service::new(kind, None),
-        pattern: pattern.clone(),
-        series: (SERIES_GAPS * of.operations / count).clamp(SERIES.0, SERIES.1),
+        service: Service::new(error.kind, None),
+        series: (SERIES_GAPS * of.operations / error.count).clamp(SERIES.0, SERIES.1),
     })
 }
 
 impl Suspect {
-    /// Makes a series of operations, at the pace of the fresh copy's samples. Returns the first one that gets the error.
+    /// Makes a series of operations, at the pace of the fresh copy's samples. Returns the first one that fails, if
+    /// the fresh copy never gave its error.
     fn provoke(&self, system: &mut dyn Recoverable) -> Option<Ended> {
         for index in 0..self.series {
             if index % SAMPLE == 0 {
@@ -66,7 +66,9 @@ impl Suspect {
             }
             let ended = probes::attempt(system, self.node, &self.service, 1)?;
             if ended.reply() != Reply::Done {
-                return Some(ended).filter(|it| error_pattern(&it.value) == self.pattern);
+                let usual = &system.record().baseline.errors;
+                let is_new = !ended.is_timeout && !usual.contains(&error_pattern(&ended.value));
+                return is_new.then_some(ended);
             }
         }
         None

@@ -16,10 +16,17 @@ pub(super) struct NodeErrors {
     pub(super) operations: u32,
     /// The number of faults at the last operation, if that was a success, or the only error since one.
     served_after: Option<usize>,
-    /// That error, and the kind of its operation.
+    /// The pattern of that error, and the kind of its operation.
     last: Option<(String, &'static str)>,
-    /// For each pattern, how often it came, and to which kind of operation last.
-    pub(super) counts: BTreeMap<String, (u32, &'static str)>,
+    pub(super) patterns: BTreeMap<String, StrayError>,
+}
+
+#[derive(Debug)]
+pub(super) struct StrayError {
+    pub(super) count: u32,
+    /// The kind of the operation that got it last, and the time of the next success.
+    pub(super) kind: &'static str,
+    pub(super) at_us: u64,
 }
 
 impl StrayErrors {
@@ -33,8 +40,10 @@ impl StrayErrors {
         match (ended.reply(), last) {
             (Reply::Done, last) => {
                 if let Some((pattern, kind)) = last.filter(|_| is_calm) {
-                    let count = node.counts.entry(pattern).or_insert((0, kind));
-                    *count = (count.0 + 1, kind);
+                    let count = node.patterns.get(&pattern).map_or(0, |it| it.count) + 1;
+                    let at_us = ended.at_us;
+                    node.patterns
+                        .insert(pattern, StrayError { count, kind, at_us });
                 }
                 node.served_after = Some(ended.faults);
             }

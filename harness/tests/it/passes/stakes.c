@@ -66,6 +66,7 @@ static const char *answer(const char *request) {
     if (has("slow-to-lead") && uptime < 2.5) return "ERR not leader";
     if (has("lease-ends") && is_restarted && uptime > 60) return "ERR no lease";
     if (has("rare-error") && is_restarted && requests % 40 == 0) return "ERR closed connection";
+    if (has("leaks") && requests > 900) return "ERR pool exhausted";
     if (has("exits") && requests == 20) exit(1);
 
     if (!strcmp(verb, "GET")) return find(update.key)->value[0] ? find(update.key)->value : "null";

@@ -82,8 +82,9 @@ fn the_self_test_loses_old_keys() {
 fn a_restarted_node_must_go_on_serving() {
     audits(
         &store(&[], &schedule("kill", "", &[500], 50)),
-        "--rate 10 --seed 0",
+        "--rate 10 --seed 2",
         "1 lease-ends => no lease
+         2 leaks => as after a leak
          2 rare-error => kept failing now and then at n1",
     );
 }

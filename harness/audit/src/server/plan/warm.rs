@@ -69,7 +69,7 @@ impl Plan {
     }
 
     /// Returns whether a checker may expect background work to be done in time. A higher rate would leave a backlog.
-    fn may_have_backlog(&self) -> bool {
+    pub(crate) fn may_have_backlog(&self) -> bool {
         let tables = &self.settings.tables;
         let waits = tables.faults.settle_ms.is_some() || self.settings.has_names();
         waits && !tables.checker.is_empty() || !self.settings.eventually_limit().is_zero()

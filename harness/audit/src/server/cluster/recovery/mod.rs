@@ -160,6 +160,7 @@ impl<'a> Recovery<'a> {
         if !self.needs_operator() && run.plan.trial.is_none() {
             let (sets, upgraded) = (run.plan.replica_groups(), nodes.upgraded(run));
             replicas::examine(self, &sets, upgraded);
+            self.soak();
             reliability::examine(self);
             recovery::recurring::examine(self);
             recovery::background::examine(self);
