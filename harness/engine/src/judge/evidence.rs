@@ -93,6 +93,23 @@ impl Evidence {
         }
     }
 
+    /// Makes each symptom name the values that its run has taken from those lists.
+    pub fn name_parameters(&mut self, parameters: &[(String, String)]) {
+        if parameters.is_empty() {
+            return;
+        }
+
+        let assignments = parameters
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"));
+        let circumstances = format!("with {}", Vec::from_iter(assignments).join(" and "));
+        let all = std::mem::take(&mut self.omissions).into_iter();
+        self.omit_all(all.map(|omission| match omission {
+            Omission::Symptom(it) => it.after(&circumstances).into(),
+            limit => limit,
+        }));
+    }
+
     /// Adds to the count of an effect. A count of 0 records that the effect was measured.
     pub fn count(&mut self, effect: Effect, count: u64) {
         *self.effects.entry(effect).or_default() += count;

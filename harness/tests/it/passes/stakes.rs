@@ -100,6 +100,18 @@ fn a_restart_policy_hides_no_crash_that_recurs() {
 }
 
 #[needs(cc, ptrace)]
+#[test]
+fn a_symptom_names_the_value_that_its_run_took_from_a_list() {
+    let replacements = [
+        ("[client]", "restart = 'always'\n[client]"),
+        ("\"none\"", "['none', 'exits']"),
+    ];
+    store(&replacements, "").run_all(
+        "2 audit stakes.toml --virtual-time --faults none --time-limit 2 --seed 1 => with how=exits, n1 exited again",
+    );
+}
+
+#[needs(cc, ptrace)]
 #[slow]
 #[test]
 fn each_retry_is_decided_and_takes_effect_once() {

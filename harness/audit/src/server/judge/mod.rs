@@ -143,9 +143,9 @@ pub(super) fn judge(
         // Without the file, the report only lacks its timeline.
         let _ = timeline::write(&folder, plan, &observed, &journal, false);
     }
-    observed
-        .evidence
-        .declare_harmless(&plan.settings.tables.harmless);
+    let evidence = &mut observed.evidence;
+    evidence.declare_harmless(&plan.settings.tables.harmless);
+    evidence.name_parameters(&plan.settings.drawn_parameters(seed));
     observed
 }
 

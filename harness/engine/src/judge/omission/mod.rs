@@ -166,6 +166,16 @@ impl Limit {
     }
 }
 
+impl Symptom {
+    /// Puts a clause before its text.
+    pub(super) fn after(self, clause: &str) -> Self {
+        Self(Note {
+            text: format!("{clause}, {}", self.text),
+            ..self.0
+        })
+    }
+}
+
 impl Omission {
     /// Returns whether one of the two can stand for both in a report. A limit never stands for a symptom.
     pub fn is_like(&self, other: &Self) -> bool {
