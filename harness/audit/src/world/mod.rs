@@ -462,7 +462,7 @@ impl<E: Subject> InVirtualTime<E> {
         let probed = self.probed.get().filter(|_| needs_limit);
         run.evidence
             .omit_all(probed.and_then(|it| it.symptom.clone()));
-        run.evidence.count_parameters(recipe.parameters());
+        run.evidence.add_parameters(recipe.parameters());
         run.feedback.work = cpu::work(&recipe, script);
         run.feedback.has_failed = run.outcomes.verdict.answer() == Answer::Invalid;
 

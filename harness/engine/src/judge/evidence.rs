@@ -85,24 +85,19 @@ pub struct Evidence {
 read_once!(Evidence);
 
 impl Evidence {
-    /// Records the values that a run has taken from the lists of parameters.
-    pub fn count_parameters(&mut self, parameters: &[(String, String)]) {
-        for (name, value) in parameters {
-            let assignment = format!("{name}={value}");
-            self.counts.add(Obligation::Parameter { assignment }, 1);
-        }
-    }
-
-    /// Makes each symptom name the values that its run has taken from those lists.
-    pub fn name_parameters(&mut self, parameters: &[(String, String)]) {
+    /// Records the values that a run has taken from the lists of parameters. Its symptoms so far then name them.
+    pub fn add_parameters(&mut self, parameters: &[(String, String)]) {
         if parameters.is_empty() {
             return;
         }
 
-        let assignments = parameters
-            .iter()
-            .map(|(name, value)| format!("{name}={value}"));
-        let circumstances = format!("with {}", Vec::from_iter(assignments).join(" and "));
+        let assignments = parameters.iter().map(|it| format!("{}={}", it.0, it.1));
+        let assignments = Vec::from_iter(assignments);
+        let circumstances = format!("with {}", assignments.join(" and "));
+        for assignment in assignments {
+            self.counts.add(Obligation::Parameter { assignment }, 1);
+        }
+
         let all = std::mem::take(&mut self.omissions).into_iter();
         self.omit_all(all.map(|omission| match omission {
             Omission::Symptom(it) => it.after(&circumstances).into(),

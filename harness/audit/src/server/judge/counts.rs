@@ -43,8 +43,6 @@ impl Judge<'_> {
             evidence.counts.add(obligation, count);
         }
 
-        // The plan of a world has no lists, so its parameters are counted outside.
-        evidence.count_parameters(&settings.drawn_parameters(self.seed));
         if self.plan.allows_stale_reads() {
             level::add_evidence(history, verdict, evidence);
         }

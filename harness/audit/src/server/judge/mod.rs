@@ -145,7 +145,8 @@ pub(super) fn judge(
     }
     let evidence = &mut observed.evidence;
     evidence.declare_harmless(&plan.settings.tables.harmless);
-    evidence.name_parameters(&plan.settings.drawn_parameters(seed));
+    // The plan of a world has no lists, so its parameters are added outside.
+    evidence.add_parameters(&plan.settings.drawn_parameters(seed));
     observed
 }
 
