@@ -84,7 +84,7 @@ fn a_restarted_node_must_go_on_serving() {
         &store(&[], &schedule("kill", "", &[500], 50)),
         "--rate 10 --seed 2",
         "1 lease-ends => no lease
-         2 leaks => as after a leak
+         2 leaks => pool exhausted
          2 rare-error => kept failing now and then at n1",
     );
 }
