@@ -53,7 +53,7 @@ pub(crate) struct Retry {
     overturned_ns: Option<u64>,
 }
 
-/// Where, when and how an attempt has ended.
+/// The end of an attempt: its node, its time and its reply.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Attempt {
     pub(crate) node: String,
