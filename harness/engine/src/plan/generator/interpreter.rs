@@ -21,6 +21,8 @@ pub struct Context {
     /// The random numbers for this operation. They have a new key for each operation, so they do not depend on how
     /// often the generator was asked.
     pub draw: Draw,
+    /// True if a write should go to a key that is never overwritten, if the workload has [such keys](crate::plan::workload::witnesses).
+    pub(crate) wants_new_key: bool,
     /// The threads that take part.
     pub(super) threads: Range<usize>,
     /// For each thread, its current process.
@@ -110,6 +112,7 @@ impl Interpreter {
         let context = Context {
             time_us: 0,
             waited_us: 0,
+            wants_new_key: false,
             draw: Draw::keyed(seed, Domain::Generator, 0, 0),
             threads: 0..concurrency,
             processes: (0..).take(concurrency).collect(),

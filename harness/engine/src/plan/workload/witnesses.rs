@@ -6,6 +6,7 @@
 //! If reads may be stale, the same hides a recent loss: a crash loses `write x 6`, and `write x 9` follows. So half of the
 //! writes then go to witnesses that are used in turn. As `write w3 6`, the loss shows when the replicas have settled.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use tribunal_histories::{History, Kind, Process, Value};
@@ -107,7 +108,7 @@ impl Generator for OldWitnesses {
         let call = &mut invocation.call;
         let is_due =
             self.writes_left == 0 && self.newest.is_none() && context.time_us >= self.due_us;
-        if let Some(number) = number_of(call).filter(|_| is_due) {
+        if let Some(number) = number_of(call).filter(|_| is_due || context.wants_new_key) {
             call.key = witness(&call.key, KEYS + number);
             self.newest = Some(call.key.clone());
         } else if call.function == "read"
@@ -147,6 +148,12 @@ pub fn of_all_ages(mut keys: Vec<(&Value, usize)>, count: usize) -> Vec<Value> {
     let count = count.min(keys.len());
     let indexes = (0..count).map(|it| it * (keys.len() - 1) / (count - 1).max(1));
     indexes.map(|it| keys[it].0.clone()).collect()
+}
+
+/// Picks the `count` keys that were updated last.
+pub fn newest(mut keys: Vec<(&Value, usize)>, count: usize) -> Vec<Value> {
+    keys.sort_by_key(|it| Reverse(it.1));
+    keys.iter().take(count).map(|it| it.0.clone()).collect()
 }
 
 /// Sorts keys, each with the position of its last update, by how likely a fault has lost that update. The last one

@@ -61,6 +61,8 @@ pub(super) struct Load {
     updates_ppm: u32,
     /// True if each operation in flight doubles the gap, so that some client is still free when an outage ends.
     pub(super) backs_off: bool,
+    /// True if writes should go to keys that are never overwritten.
+    pub(super) writes_new_keys: bool,
     /// The times after which a value is made large, each with its size.
     pub(super) large_values: Vec<(u64, u64)>,
     pub(super) read_back: ReadBack,
@@ -105,6 +107,7 @@ impl Load {
             failures: 0,
             updates_ppm: 0,
             backs_off: false,
+            writes_new_keys: false,
             large_values: Vec::new(),
             read_back: ReadBack::default(),
             read_back_us: None,
@@ -129,6 +132,10 @@ impl Load {
         }
     }
 
+    pub(super) fn make_only_updates(&mut self) {
+        self.set_pace(self.gap_us, 1_000_000);
+    }
+
     /// Stops the clients of a node until the pace is set again.
     pub(super) fn rest(&mut self, node: NodeId) {
         for client in self.clients.iter_mut().filter(|it| it.node == node) {
@@ -150,6 +157,7 @@ impl Load {
         }
 
         context.draw = context.draw.fork(self.salt ^ now_us);
+        context.wants_new_key = self.writes_new_keys;
         if self.is_placed {
             return self.placed_operation(context);
         }

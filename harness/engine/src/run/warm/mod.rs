@@ -14,6 +14,7 @@
 //! The warm-up depends only on the root of the [seed](crate::plan::lineage::Lineage), so many runs can share a snapshot of it.
 //! It is still a part of each of them: its operations are checked, and a run replays without the search that found it.
 
+mod last_crash;
 mod leases;
 mod load;
 mod placement;
@@ -33,6 +34,7 @@ use tracing::debug;
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
 
+use self::last_crash::{Facts, LastCrash};
 use self::leases::Leases;
 use self::load::Load;
 use self::roles::Roles;
@@ -43,10 +45,8 @@ use crate::plan::ablation::Technique;
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Context, Generator, Next, Update};
 use crate::plan::lineage::Depth;
-use crate::plan::nemesis::FamilyKind;
 use crate::plan::nemesis::{
-    AllowedFaults, DiskLoss, Fault, FaultProfile, Nemesis, NemesisContext, Pacing, Timers,
-    Topology, log_uniform,
+    AllowedFaults, Fault, FaultProfile, Nemesis, NemesisContext, Pacing, Timers, log_uniform,
 };
 use crate::plan::stream::Stream;
 use crate::plan::workload::large_values::SIZES;
@@ -89,9 +89,6 @@ const ELECTION_CALL_MIN_US: u64 = 40_000;
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
 const LONG_BURSTS_PPM: u32 = 400_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
-
-/// The share of last crashes that come while all disks are full, and the family of that fault.
-const FULL_DISKS_PPM: u32 = 500_000;
 
 /// The waits of nodes that the extensions of a run may cost, which take a second or two of CPU time. Every second such
 /// run may have twice as many, every fourth four times as many, and so on.
@@ -180,10 +177,7 @@ pub struct WarmRun {
     pace: (u64, u32),
     scale_us: u64,
     silence: Silence,
-    /// The restart of all nodes that ends the run.
-    last_crash: Option<DiskLoss>,
-    /// True if all disks are full before that.
-    fills_disks: bool,
+    last_crash: Option<LastCrash>,
     /// True if the run is to end with a [look](Nemesis::look) at the followers.
     looks: bool,
     /// Replaces the lanes of faults, if the run tests leases.
@@ -241,7 +235,6 @@ impl WarmRun {
             scale_us: 0,
             silence: Silence::default(),
             last_crash: None,
-            fills_disks: false,
             looks: false,
             leases: None,
             lag_ends_us: 0,
@@ -334,13 +327,17 @@ impl WarmRun {
         nemesis.begin_overlap(faults.clone(), seed);
         nemesis.pacing = self.pacing(seed, faults.end_us - now_us);
         nemesis.hold_back(self.awaits_work || self.leases.is_some());
-        self.draw_last_crash(
-            &faults,
+        let facts = Facts {
+            options: &self.options,
+            faults: &faults,
+            profile: self.warm_up.profile,
             seed,
-            value_bytes_max > 0,
-            nemesis.is_narrow(),
-            &mut rng,
-        );
+            scale_us: self.scale_us,
+            fill_gap_us: self.warm_up.fill_gap_us(),
+            has_large_values: value_bytes_max > 0,
+            is_narrow: nemesis.is_narrow(),
+        };
+        self.last_crash = LastCrash::draw(&facts, &mut rng);
         self.looks = self.last_crash.is_none()
             && !traits.rotates
             && !self.load.lock().placement.threads.is_empty();
@@ -365,30 +362,6 @@ impl WarmRun {
             .lock()
             .set_pace(self.warm_up.fill_gap_us(), 1_000_000);
         nemesis.hold_back(true);
-    }
-
-    /// Draws whether all nodes crash at the end. Damage on a disk stays hidden while any node has the data in memory.
-    fn draw_last_crash(
-        &mut self,
-        faults: &AllowedFaults,
-        seed: u64,
-        has_large_values: bool,
-        is_narrow: bool,
-        rng: &mut Draw,
-    ) {
-        let traits = faults.profile(seed);
-        let is_about_space = faults.has_only(FamilyKind::FullDisk, seed);
-        let is_wanted = if is_narrow {
-            is_about_space || has_large_values && faults.topology != Topology::Services
-        } else {
-            has_large_values || rng.chance(traits.last_crash_ppm)
-        };
-
-        self.last_crash = faults.crash_of_all(rng).filter(|_| is_wanted);
-        self.fills_disks = self.last_crash.is_some()
-            && faults.has(FamilyKind::FullDisk)
-            && !traits.rotates
-            && (is_about_space || !has_large_values && rng.chance(FULL_DISKS_PPM));
     }
 
     /// Sets the time scale of the faults, their end, and the time by which that may move.
@@ -481,6 +454,10 @@ impl WarmRun {
 
     /// Continues the faults under another seed, for half the length of a run.
     pub fn branch(&mut self, seed: u64, now_us: u64, nemesis: &mut Nemesis) {
+        if self.ending_us().is_some() {
+            return;
+        }
+
         let mut load = self.load.lock();
         load.end_us = (now_us + self.length_us / 2).min(self.latest_end_us);
         nemesis.end_overlap_at(load.end_us);
@@ -521,6 +498,9 @@ impl WarmRun {
         if let Some(leases) = &mut self.leases {
             return leases.poll(load, nemesis, context);
         }
+        if let Some(crash) = self.last_crash.as_mut().filter(|it| it.began_us.is_some()) {
+            return crash.poll(load, nemesis, context, sensors);
+        }
         for period in nemesis.take_extensions() {
             load.end_us = load.end_us.saturating_add(period.end - period.start);
             self.latest_end_us += period.end - period.start;
@@ -542,22 +522,8 @@ impl WarmRun {
         may_hang |= follow_rotation(load, nemesis, context);
 
         let is_ending = !may_hang && load.end_us <= now_us + 60_000;
-        if let Some(loss) = self.last_crash.take_if(|_| is_ending) {
-            let nodes = || NodeId::all(context.nodes).collect();
-            let mut crash_us = now_us + 1_000;
-            if self.fills_disks {
-                crash_us += self.scale_us.min(self.options.faults.longest_us);
-                let faults = vec![
-                    (now_us + 500, Fault::Restart { nodes: nodes() }),
-                    (now_us + 1_000, Fault::DiskFull { nodes: nodes() }),
-                ];
-                nemesis.replace_plans(faults, now_us + 250);
-                load.end_us = crash_us + 1_000;
-                load.set_pace(self.pace.0, 1_000_000);
-            }
-            let nodes = nodes();
-            nemesis.schedule(vec![(crash_us, Fault::Kill { nodes, loss })]);
-            return;
+        if let Some(crash) = self.last_crash.as_mut().filter(|_| is_ending) {
+            return crash.poll(load, nemesis, context, sensors);
         }
         if is_ending && take(&mut self.looks) && nemesis.look(load.end_us + LOOK_DELAY_US, context)
         {
@@ -573,7 +539,13 @@ impl WarmRun {
 
     /// Returns when the phase with faults ends.
     pub fn end_us(&self) -> u64 {
-        self.load.lock().end_us.min(self.latest_end_us)
+        let end_us = self.ending_us().unwrap_or(self.load.lock().end_us);
+        end_us.min(self.latest_end_us)
+    }
+
+    /// Returns since when the run has been on its way to its last crash.
+    fn ending_us(&self) -> Option<u64> {
+        self.last_crash.as_ref()?.began_us
     }
 }
 

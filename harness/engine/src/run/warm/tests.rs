@@ -6,9 +6,11 @@ use tribunal_histories::{Kind, Value};
 
 use super::*;
 use crate::plan::generator::Interpreter;
+use crate::plan::lineage::DEPTHS;
 use crate::plan::nemesis::{
     Ending, NextFault, Outcome, Progress, RotationRound, RoundScript, Selection,
 };
+use crate::plan::workload::witnesses::with_old_witnesses;
 use crate::plan::workload::{self, Entry};
 
 const DEPTH: Depth = Depth {
@@ -205,6 +207,73 @@ fn a_run_may_end_by_depending_on_each_follower_with_few_updates() {
 
     assert_eq!(cuts, ["partition n1 n3 | n2", "partition n1 n2 | n3"]);
     assert_eq!(updates, 2);
+}
+
+/// The end of the run that has only kills.
+struct KillsOnly {
+    /// The number of successful updates, and the keys of the writes among them.
+    updates: u64,
+    written: Vec<Value>,
+    has_last_crash: bool,
+}
+
+/// Makes that run of `kv` on the model. If it `stalls`, nothing succeeds once the other faults have ended.
+fn kills_only(stalls: bool) -> KillsOnly {
+    let kv = Entry::find("kv").unwrap();
+    let options = WarmOptions {
+        depth: DEPTHS[0],
+        declarations: Declarations::built_in(kv),
+        ..warm_run("kill,pause", usize::MAX).options
+    };
+    let operations = with_old_witnesses((kv.operations)(&workload::Options::default()));
+    let (mut run, mut nemesis) = (WarmRun::new(options, operations), Nemesis::default());
+    (
+        run.warm_up.profile.updates,
+        run.warm_up.profile.rare_work_every,
+    ) = (1, Some(120));
+    run.options.faults.time_scale_us = Some(FAILOVER_MIN_US);
+    let seed = (0..16).find(|it| run.options.faults.has_only_crashes(*it));
+    run.begin_faults(seed.unwrap(), 0, 0, &mut nemesis);
+
+    let (mut clients, mut context) = (Interpreter::new(run.generator(), 6, 0), healthy());
+    let (mut updates, mut written, mut has_last_crash) = (0, Vec::new(), false);
+    while !run.is_over() {
+        context.time_us += 500;
+        let now_us = context.time_us;
+        run.follow_faults(&mut nemesis, &context, &Model { updates, now_us });
+        while let NextFault::Inject(fault) = nemesis.poll(&context) {
+            has_last_crash = matches!(fault, Fault::Kill { nodes, .. } if nodes.len() == 3);
+        }
+
+        if let Next::Operation(it) = clients.next(now_us) {
+            let is_ok = !stalls || run.ending_us().is_none();
+            let kind = if is_ok { Kind::Ok } else { Kind::Fail };
+            clients.complete(now_us, it.thread, kind, &Value::Nil);
+            updates += u64::from(is_ok && it.call.function != "read");
+            written.extend((is_ok && it.call.function == "write").then_some(it.call.key));
+        }
+    }
+    KillsOnly {
+        updates,
+        written,
+        has_last_crash,
+    }
+}
+
+#[test]
+fn a_last_crash_follows_rare_work_under_writes_that_stay_visible() {
+    let run = kills_only(false);
+
+    assert!(run.has_last_crash);
+    // The first snapshot after 1,050 updates is at 1,080.
+    assert!((1_081..=1_090).contains(&run.updates), "{}", run.updates);
+    let last_keys = BTreeSet::from_iter(run.written.iter().rev().take(12));
+    assert_eq!(last_keys.len(), 12);
+}
+
+#[test]
+fn a_last_crash_does_not_cure_a_cluster_that_has_stalled() {
+    assert!(!kills_only(true).has_last_crash);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use tribunal_checkers::transactions::level::Precedence;
 use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::level::{Objects, Promise};
 use tribunal_engine::plan::generator::Call;
-use tribunal_engine::plan::workload::witnesses::{most_exposed, of_all_ages, spare_key};
+use tribunal_engine::plan::workload::witnesses::{most_exposed, newest, of_all_ages, spare_key};
 use tribunal_engine::recovery::progress::Watch;
 use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
 use tribunal_histories::{EventRecord, History, Kind, NodeId, NodeSet, Process, Value};
@@ -19,9 +19,10 @@ use crate::omissions::KEY_NOT_COMPARED;
 use crate::output::shown;
 use crate::server::judge::history_so_far;
 
-/// The most witness keys that are read for their age, and for the faults near them. If reads may be stale, only these
-/// reads can show a loss, so there are more.
+/// The most witness keys that are read for their age, for being the newest, and for the faults near them. If reads may be
+/// stale, only these reads can show a loss, so there are more.
 const OLD_WITNESSES_MAX: usize = 6;
+const NEW_WITNESSES_MAX: usize = 12;
 const EXPOSED_WITNESSES_MAX: usize = 12;
 const STALE_WITNESSES_MAX: usize = 64;
 
@@ -173,15 +174,19 @@ impl Recovery<'_> {
         let (usual, witnesses): (Vec<_>, Vec<_>) = objects
             .updated_keys()
             .partition(|it| plan.has_own_workload() || usual.contains(it.0));
-        let mut old = of_all_ages(witnesses.clone(), OLD_WITNESSES_MAX);
+        let old = of_all_ages(witnesses.clone(), OLD_WITNESSES_MAX);
+        let new = newest(witnesses.clone(), NEW_WITNESSES_MAX);
         let mut sample = most_exposed(history, witnesses);
         sample.truncate(if plan.allows_stale_reads() {
             STALE_WITNESSES_MAX
         } else {
             EXPOSED_WITNESSES_MAX
         });
-        old.retain(|it| !sample.contains(it));
-        sample.append(&mut old);
+        for key in old.into_iter().chain(new) {
+            if !sample.contains(&key) {
+                sample.push(key);
+            }
+        }
 
         let usual = usual.into_iter().map(|it| it.0);
         let keys = Vec::from_iter(usual.chain(&sample).cloned());

@@ -39,6 +39,12 @@ impl AllowedFaults {
         self.families_of(&ORDER)
     }
 
+    /// Returns whether a seed has only the first family that crashes nodes.
+    pub(crate) fn has_only_crashes(&self, seed: u64) -> bool {
+        let only = self.single_family(seed);
+        only.is_some() && only.as_ref() == self.families_of(&[Kind::Crash]).first()
+    }
+
     /// Draws two or three families, of which one causes outages, if there are more than that.
     pub(super) fn few_families(&self, rng: &mut Draw) -> Option<Vec<&'static str>> {
         let outages = self.families_of(&[Kind::Crash, Kind::Partition, Kind::Pause]);
