@@ -70,10 +70,14 @@ impl CallTriggers {
                 continue;
             };
             let fault_us = if nemesis.has_overlap() {
+                let fault = nemesis.trigger(Trigger::Call(call), context);
+                if fault.is_none() && hit.trap.thread_us + hit.trap.connection_us == 0 {
+                    continue;
+                }
                 feedback
                     .triggers
                     .push(call.point ^ u64::from(hit.trap.is_after));
-                nemesis.trigger(Trigger::Call(call), context).map(|it| it.0)
+                fault.map(|it| it.0)
             } else {
                 playback.record_hit(call.lane, now_us)
             };

@@ -335,6 +335,15 @@ impl Nemesis {
             Trigger::Call(call) => self.overlapping.as_mut()?.fire(&call, context),
         };
 
+        // The requests that a rotation has made at the call must get to the clients in time.
+        let rotation = self
+            .overlapping
+            .as_ref()
+            .and_then(|it| it.rotation.as_ref());
+        if rotation.is_some_and(|it| !it.requests.is_empty()) {
+            self.wake_at(context.time_us + 1);
+        }
+
         let first = rounds.first()?.first().cloned();
         if let Some((due_us, fault)) = &first {
             debug!(target: NEMESIS, at_us = context.time_us, due_us, "triggered: {fault}");

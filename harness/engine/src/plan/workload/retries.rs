@@ -18,7 +18,8 @@ use crate::plan::declarations::Declarations;
 use crate::plan::generator::{Call, Context, Generator, Next, Update};
 use crate::plan::nemesis::log_uniform;
 
-/// The most retries of one update after a pause, and the most that follow each other at once while none is answered.
+/// The most retries of one update after a pause, and the most that follow each other at once while none is answered,
+/// apart from those that an election refuses.
 const RETRIES_MAX: u32 = 3;
 const QUICK_RETRIES_MAX: u32 = 4;
 
@@ -81,6 +82,7 @@ pub fn with_retries(
         waiting: Arc::default(),
         sent: Arc::default(),
         updates: 0,
+        successes: 0,
     })
 }
 
@@ -91,6 +93,8 @@ struct Waiting {
     /// The numbers of retries after a pause, and of those at once.
     retries: u32,
     quick_retries: u32,
+    /// The number of successful updates at the end of its last attempt.
+    successes: u64,
     /// True once any attempt has succeeded.
     is_answered: bool,
     /// The number of updates at which it is sent again. `None` during an attempt.
@@ -105,7 +109,9 @@ struct Retrying {
     waiting: Arc<Vec<Waiting>>,
     /// The digests of the updates so far.
     sent: Arc<BTreeSet<u64>>,
+    /// The numbers of updates that were drawn, and that have succeeded.
     updates: u64,
+    successes: u64,
 }
 
 fn digest_of(call: &Call) -> u64 {
@@ -156,6 +162,8 @@ impl Generator for Retrying {
             return;
         }
 
+        let is_update = self.declarations.of(call.function).is_update(&call.value);
+        self.successes += u64::from(is_update && event.kind == Kind::Ok);
         let known = self.waiting.iter().position(|it| it.call == *call);
         if known.is_none() && !is_retried(self.declarations, call, event.kind) {
             return;
@@ -167,6 +175,7 @@ impl Generator for Retrying {
                 first_us: context.time_us,
                 retries: 0,
                 quick_retries: 0,
+                successes: self.successes,
                 is_answered: false,
                 due: None,
             },
@@ -175,8 +184,11 @@ impl Generator for Retrying {
 
         // A client without a reply insists, and so its retry may reach a new leader before that has applied the update.
         waiting.is_answered |= event.kind == Kind::Ok;
+        // An election may refuse any number of attempts, so those do not count.
+        let is_electing = event.kind == Kind::Fail && waiting.successes == self.successes;
+        waiting.successes = self.successes;
         let gap = if !waiting.is_answered && waiting.quick_retries < QUICK_RETRIES_MAX {
-            waiting.quick_retries += 1;
+            waiting.quick_retries += u32::from(!is_electing);
             1
         } else {
             waiting.retries += 1;
@@ -246,6 +258,28 @@ mod tests {
             let numbered = Call::new("add", "x", with_serial(argument, 7));
             assert!(numbered != call && without_serial(&numbered) == call);
         }
+    }
+
+    #[test]
+    fn a_client_insists_for_as_long_as_all_updates_are_refused() {
+        let entry = Entry::find("append").unwrap();
+        let operations = (entry.operations)(&Options::default());
+        let operations = with_retries(operations, Declarations::built_in(entry));
+        let mut clients = Interpreter::new(operations, 1, 0);
+
+        let mut updates = Vec::new();
+        for now_us in 0..400 {
+            let Next::Operation(it) = clients.next(now_us) else {
+                panic!("the workload has no end");
+            };
+            let is_first = updates.is_empty();
+            let kind = if is_first { Kind::Info } else { Kind::Fail };
+            clients.complete(now_us, it.thread, kind, &Value::Nil);
+            updates.extend((it.call.function == "append").then_some(it.call));
+        }
+
+        let attempts = updates.iter().filter(|it| **it == updates[0]).count();
+        assert!(3 * attempts > updates.len(), "{attempts}");
     }
 
     #[test]

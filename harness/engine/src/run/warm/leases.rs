@@ -121,5 +121,6 @@ fn request(load: &mut Load, nemesis: &mut Nemesis, at_us: u64, node: NodeId, upd
         at_us,
         node,
         updates,
+        is_flood: false,
     });
 }

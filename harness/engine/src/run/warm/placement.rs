@@ -3,7 +3,7 @@
 //! For example, n2 is to get 20 updates, and has 14 free threads. The other six follow as those end. Then each node is to
 //! read, and the last update that succeeded was of `y`. So the workload is asked until it offers a read of `y`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tribunal_histories::{Kind, NodeId, NodeSet, Value};
 
@@ -13,6 +13,9 @@ use crate::plan::nemesis::Request;
 
 /// The most operations that are drawn to find a suitable one. The second half may have any key.
 const DRAWS_MAX: usize = 96;
+
+/// The number of updates with an unknown outcome that are remembered.
+const UNDECIDED_MAX: usize = 64;
 
 #[derive(Default)]
 pub(super) struct Placement {
@@ -33,6 +36,8 @@ pub(super) struct Placement {
     acknowledged: Option<Value>,
     /// The key of the updates since the last read. The next read must not find its own key overwritten.
     key: Option<Value>,
+    /// The latest updates with an unknown outcome. A workload that offers one again retries it, so it may have any key.
+    undecided: VecDeque<Call>,
 }
 
 impl Placement {
@@ -49,7 +54,7 @@ impl Placement {
             .retain(|it| it.node != request.node || (it.updates == 0) != (request.updates == 0));
         self.requests.push(request);
 
-        if request.is_flood() {
+        if request.is_flood {
             self.flooded.insert(request.node);
         } else if request.updates > 0 {
             self.flooded.remove(request.node);
@@ -124,6 +129,11 @@ impl Placement {
             };
 
             let call = &invocation.call;
+            if !is_read && self.undecided.contains(call) && self.is_reliable_update(call) {
+                *workload = copy;
+                return Some(invocation);
+            }
+
             let (has_kind, has_key) = match (is_read, &self.key) {
                 (true, _) => (
                     self.declarations.is_read(call),
@@ -174,6 +184,10 @@ impl Placement {
 
         let began_us = self.drawn.remove(thread).map(|it| it.1);
         let is_update = !self.declarations.is_read(call);
+        if is_update && event.kind == Kind::Info && !call.value.is_nil() {
+            self.undecided.push_front(call.clone());
+            self.undecided.truncate(UNDECIDED_MAX);
+        }
         if is_update && event.kind == Kind::Ok {
             self.working.insert(call.function);
             self.acknowledged = Some(call.key.clone());

@@ -9,20 +9,27 @@
 //!
 //! The controller plans faults, and [requests](Request) operations. A run that keeps its steady load ignores those.
 //!
+//! Nodes that refuse updates during an election get requests whenever they send a message. So the winner has some before it
+//! has committed anything.
+//!
 //! If a majority does not serve, the runtime may [insist](Rotation::insist) that it must. Otherwise the cluster is healed
 //! for one round, because it may need all its nodes.
 
 mod round;
 mod script;
+#[cfg(test)]
+mod tests;
 mod triggers;
 
 use tracing::debug;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 
-use self::round::FLOOD;
 pub use self::round::{Ending, RotationRound};
+use self::round::{FLOOD, LONG_TAIL};
 pub use self::script::RoundScript;
-use self::triggers::{DISK_LANE, MESSAGE_LANE, at_message, triggers_of};
+use self::triggers::{
+    DISK_LANE, MESSAGE_LANE, REQUEST_LANE, at_message, for_requests, triggers_of,
+};
 use super::calls::{CallTrigger, SystemCall};
 use super::case_lane::{AHEAD_US, Shared};
 use super::victim::QUICK_RESTART_US;
@@ -50,6 +57,9 @@ const QUEUED_UPDATES: u64 = 4;
 /// The part of a time scale in which a returning node works off its backlog. Those messages belong to no election.
 const BACKLOG_DIVISOR: u64 = 8;
 
+/// The most messages of an election whose senders get requests.
+const ELECTION_MESSAGES_MAX: usize = 32;
+
 /// The longest round in time scales, until the cluster has shown that it needs more.
 const ROUND_SCALES: u64 = 3;
 
@@ -73,13 +83,8 @@ pub(crate) struct Request {
     pub(crate) node: NodeId,
     /// The number of updates. 0 stands for a read of the key that was updated last.
     pub(crate) updates: u64,
-}
-
-impl Request {
-    /// Returns whether it should use every client that the node can get.
-    pub(crate) fn is_flood(self) -> bool {
-        self.updates >= FLOOD
-    }
+    /// True if it should use every client that the node can get.
+    pub(crate) is_flood: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -118,6 +123,8 @@ pub(crate) struct Rotation {
     burst: u64,
     /// True if a trigger counts the messages of this round.
     is_counting: bool,
+    /// The number of triggers in this round that have waited for a message, to send requests after it.
+    followed: usize,
     is_insisting: bool,
     has_stalled: bool,
 
@@ -184,6 +191,7 @@ impl Rotation {
             at_us,
             node,
             updates,
+            is_flood: false,
         }));
     }
 
@@ -289,16 +297,36 @@ impl Rotation {
             return self.next_round(now_us + DELAY_US, None, run, context);
         }
 
-        if let Ending::Election(ordinal) = round.ending
-            && now_us >= began_us + scale_us / BACKLOG_DIVISOR
-            && !std::mem::replace(&mut self.is_counting, true)
-        {
-            self.triggers.push(at_message(ordinal, round.away));
+        if now_us >= began_us + scale_us / BACKLOG_DIVISOR {
+            match round.ending {
+                Ending::Election(ordinal) if !self.is_counting => {
+                    self.triggers.push(at_message(ordinal, round.away));
+                    self.is_counting = true;
+                }
+                Ending::Acknowledgement | Ending::ReadBack
+                    if self.followed == 0 && run.allowed.has_aimed =>
+                {
+                    self.follow_election();
+                }
+                _ => {}
+            }
         }
         if now_us >= self.probe_us {
             self.probe(now_us + DELAY_US, scale_us);
         }
         Plan::new()
+    }
+
+    /// Waits for the next message of an election. Returns false if there is none, or requests wait at the nodes anyway.
+    fn follow_election(&mut self) -> bool {
+        let is_electing = self.has_refusals
+            && self.served_round < self.rounds.len()
+            && self.followed < ELECTION_MESSAGES_MAX;
+        if is_electing {
+            self.followed += 1;
+            self.triggers.push(for_requests(self.away()));
+        }
+        is_electing
     }
 
     /// Repeats the requests for which the round waits.
@@ -361,6 +389,13 @@ impl Rotation {
                 // The faults begin at a timer, so that a script can repeat them without the call.
                 self.next_round(now_us + 1, None, run, context)
             }
+            (REQUEST_LANE, _) if self.followed > 0 => {
+                if self.follow_election() && self.majority.contains(call.node) {
+                    self.request(now_us + DELAY_US, [call.node], 0);
+                    self.request(now_us + DELAY_US, [call.node], 1);
+                }
+                Plan::new()
+            }
             (DISK_LANE, Some(loss)) => {
                 let (at_us, nodes) = (now_us + QUICK_RESTART_US, || [call.node].into());
                 let mut faults = vec![
@@ -417,7 +452,12 @@ impl Rotation {
                 ..RotationRound::draw(self.away(), followers, run, context)
             }
         } else if is_warm && !self.is_for_leaders || self.has_begun() {
-            RotationRound::draw(self.away(), damaged.into_iter().collect(), run, context)
+            let mut round =
+                RotationRound::draw(self.away(), damaged.into_iter().collect(), run, context);
+            if self.repairing(&round).is_some() {
+                round.disturb_repair(run);
+            }
+            round
         } else {
             RotationRound::healed()
         };
@@ -428,6 +468,12 @@ impl Rotation {
 
         self.majority = NodeSet::all(context.nodes).without(run.allowed.members.spares);
         self.begin(round, at_us, run.lengths.scale_us)
+    }
+
+    /// Returns a node that comes back in the `next` round, after it has got a burst of updates.
+    fn repairing(&self, next: &RotationRound) -> Option<NodeId> {
+        let (_, last) = self.rounds.last().filter(|it| it.1.stranded > 1)?;
+        last.away.without(next.away).iter().next()
     }
 
     /// Replaces the minority in one step, and requests the first operations of a round.
@@ -441,7 +487,8 @@ impl Rotation {
         (self.phase, self.has_stalled) = (Phase::Step, false);
         (self.since_us, self.probe_us) = (at_us, at_us + scale_us / 2);
         (self.untried, self.probes) = (self.majority, round.turn);
-        self.triggers = triggers_of(&round, scale_us);
+        self.triggers = triggers_of(&round, self.repairing(&round), scale_us);
+        self.followed = 0;
         self.is_counting = matches!(round.ending, Ending::Messages(_));
 
         // A node that refuses updates would waste a whole burst.
@@ -462,8 +509,14 @@ impl Rotation {
             at_us + DELAY_US,
             if self.has_refusals { 1 } else { round.updates },
         );
-        if round.stranded > 0 {
-            self.request(at_us + DELAY_US, round.away.iter(), round.stranded);
+        // No stranded update is answered, so each needs a client of its own.
+        for node in round.away.iter().filter(|_| round.stranded > 0) {
+            self.requests.push(Request {
+                at_us: at_us + DELAY_US,
+                node,
+                updates: round.stranded,
+                is_flood: round.stranded >= LONG_TAIL.0,
+            });
         }
 
         self.rounds.push((at_us, round));

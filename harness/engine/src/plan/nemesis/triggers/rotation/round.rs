@@ -30,6 +30,9 @@ const RESET_PPM: u32 = 500_000;
 const CRASH_PPM: u32 = 80_000;
 const AIMED_CRASH_PPM: u32 = 200_000;
 
+/// The chance that a node crashes while it drops a burst of stranded updates.
+const REPAIR_CRASH_PPM: u32 = 666_000;
+
 /// The chances of an operator's action, and of a fault of another kind.
 const OPERATOR_PPM: u32 = 300_000;
 const OTHER_PPM: u32 = 40_000;
@@ -41,6 +44,11 @@ const REPEATS_MAX: u64 = 3;
 const STRANDED_PPM: u32 = 300_000;
 const BURST_PPM: u32 = 200_000;
 const BURST: (u64, u64) = (4, 40);
+
+/// The chance that a leader in the minority gets this many updates, while the majority makes only one. The leader must
+/// later drop them from its log, and is not so far behind that a snapshot would replace that.
+const LONG_TAIL_PPM: u32 = 300_000;
+pub(super) const LONG_TAIL: (u64, u64) = (10, 24);
 
 /// The chance of a long round, and its length in time scales. Its minority gets a flood of updates, so an old leader
 /// builds a long uncommitted log. Meanwhile connections time out, and the majority may take a snapshot.
@@ -64,7 +72,7 @@ pub struct RotationRound {
     pub ending: Ending,
     /// The data that a node loses if it crashes at a rare call of its disk. That ends the round too.
     pub aimed_crash: Option<DiskLoss>,
-    /// Selects the nodes for its updates.
+    /// Selects the nodes for its updates, and the call at which a node crashes during a repair.
     pub turn: usize,
 }
 
@@ -159,10 +167,21 @@ impl RotationRound {
 
         let pivot = majority.iter().find(|it| !returning.contains(**it));
         round.add_other_faults(*pivot.unwrap_or(&nodes[0]), run, context);
+        let has_leader = minority.iter().any(|it| context.leaders.contains(it));
+        let can_log = has_leader && round.has_cut() && !round.has_pause();
         if run.allowed.time_scale_us.is_some() && run.rng.chance(LONG_PPM) {
             round.prolong(run);
+        } else if can_log && run.rng.chance(LONG_TAIL_PPM) {
+            round.strand_long_tail(run);
         }
         round
+    }
+
+    fn strand_long_tail(&mut self, run: &mut Shared) {
+        (self.updates, self.stranded) = (1, run.rng.between(LONG_TAIL.0, LONG_TAIL.1));
+        if !self.is_timed() {
+            (self.ending, self.aimed_crash) = (Ending::Acknowledgement, None);
+        }
     }
 
     fn prolong(&mut self, run: &mut Shared) {
@@ -268,11 +287,14 @@ impl RotationRound {
         }
 
         if run.allowed.has_aimed && run.rng.chance(AIMED_CRASH_PPM) {
-            let loss = run.losses.get(run.rng.index(run.losses.len())).copied();
-            self.aimed_crash = loss.or(run
-                .allowed
-                .can_hit_one(FamilyKind::Kill)
-                .then_some(DiskLoss::Nothing));
+            self.aimed_crash = draw_loss(run);
+        }
+    }
+
+    /// With some chance, aims a crash at the repair that follows a burst of stranded updates.
+    pub(super) fn disturb_repair(&mut self, run: &mut Shared) {
+        if run.allowed.has_aimed && !self.is_timed() && run.rng.chance(REPAIR_CRASH_PPM) {
+            (self.aimed_crash, self.ending) = (draw_loss(run), Ending::ReadBack);
         }
     }
 
@@ -280,6 +302,10 @@ impl RotationRound {
     fn add(&mut self, mut plan: Plan) {
         plan.retain(|it| !matches!(it.1, Fault::Partition(_) | Fault::Heal));
         self.faults.extend(plan);
+    }
+
+    fn is_timed(&self) -> bool {
+        matches!(self.ending, Ending::Time(_))
     }
 
     pub(super) fn has_cut(&self) -> bool {
@@ -298,6 +324,13 @@ impl RotationRound {
     pub(super) fn is_one_way(&self) -> bool {
         self.faults.iter().any(|it| matches!(&it.1, Fault::Partition(grudge) if grudge.links().any(|(at, from)| !grudge.drops(from, at))))
     }
+}
+
+/// Draws what a node loses in a crash, unless it may not crash.
+fn draw_loss(run: &mut Shared) -> Option<DiskLoss> {
+    let loss = run.losses.get(run.rng.index(run.losses.len())).copied();
+    let can_kill = run.allowed.can_hit_one(FamilyKind::Kill);
+    loss.or(can_kill.then_some(DiskLoss::Nothing))
 }
 
 fn draw_updates(run: &mut Shared) -> u64 {
