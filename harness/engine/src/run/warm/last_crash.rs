@@ -46,7 +46,7 @@ pub(super) struct LastCrash {
     pub(super) began_us: Option<u64>,
 }
 
-/// What precedes the crash.
+/// The step that precedes the crash.
 enum Prelude {
     Nothing,
     /// All disks are full for this long.
