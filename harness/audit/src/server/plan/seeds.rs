@@ -20,9 +20,6 @@ use crate::Time;
 /// The numbers of processors that nodes may see. With more than one, runtimes start more threads.
 const PROCESSORS: [u32; 6] = [1, 1, 1, 1, 2, 4];
 
-/// The share of runs with overlapping faults in which TCP backs off. The others get through more leaders in their time.
-const BACKOFF_PPM: u32 = 500_000;
-
 const TRUE_RATE_PPM: u32 = 1_000_000;
 
 /// The choices that a seed makes before its run begins.
@@ -83,7 +80,7 @@ impl Plan {
             time_limit_us: (self.options.time_limit_us >> u32::from(is_short)) + extension_us,
             processors: if varies { processors } else { 1 },
             timing: self.timing(seed, varies),
-            backs_off: !has_overlap || Stream::BACKOFF.of(seed).chance(BACKOFF_PPM),
+            backs_off: !has_overlap || warm::backs_off(seed),
         }
     }
 

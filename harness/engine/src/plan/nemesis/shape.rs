@@ -68,7 +68,7 @@ impl Shape {
     }
 
     /// Cuts the links between one side and the other nodes, in the directions of this shape.
-    pub(super) fn cut(self, side: NodeSet, nodes: usize) -> Grudge {
+    pub(crate) fn cut(self, side: NodeSet, nodes: usize) -> Grudge {
         let all = Vec::from_iter(NodeId::all(nodes));
         Grudge::between(&all, |to, from| {
             match (side.contains(all[to]), side.contains(all[from])) {

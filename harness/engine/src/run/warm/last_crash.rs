@@ -8,6 +8,9 @@
 //! | 9.08 | A node creates a file, probably for a snapshot. |
 //! | 9.09 | After five more updates, the clients stop. |
 //! | 9.20 | All nodes crash. The final reads include the newest keys. |
+//!
+//! In a run with large values, the burst writes one of those instead of waiting for a snapshot. The earlier ones may have
+//! gone to a node that was cut off, or have left the log.
 
 use tribunal_core::draw::Draw;
 use tribunal_histories::NodeId;
@@ -31,6 +34,9 @@ const TAIL_UPDATES_MAX: u64 = 8;
 /// The number of updates for which a burst waits for rare work, unless the warm-up has measured a period up to the second.
 const WAIT_UPDATES: u64 = 16;
 const PERIOD_MAX: u64 = 256;
+
+/// The pause after a deep burst has reached its depth. A runtime slows work down only if it has not happened for a while.
+const BREAK_US: u64 = 500_000;
 
 /// The longest time without a successful update in a burst, in time scales, and the longest burst.
 const PATIENCE_SCALES: u64 = 6;
@@ -66,16 +72,22 @@ struct Burst {
     /// The most updates until that begins, and the number after that.
     wait: u64,
     tail: u64,
+    /// The size of a value that it writes instead of looking for rare work.
+    large_bytes: Option<u64>,
     stage: Stage,
     /// The number of updates so far, and when the last has succeeded.
     served: (u64, u64),
 }
 
-/// Each stage ends at some number of updates.
+/// Most stages end at some number of updates.
 enum Stage {
     Lead(u64),
+    /// Clients rest until this time.
+    Break(u64),
     /// It also ends when the nodes have changed other numbers of files than these.
     Wait(u64, Vec<u64>),
+    /// It also ends when the large value has been sent.
+    Large(u64),
     Tail(u64),
 }
 
@@ -87,7 +99,8 @@ pub(super) struct Facts<'a> {
     pub(super) seed: u64,
     pub(super) scale_us: u64,
     pub(super) fill_gap_us: u64,
-    pub(super) has_large_values: bool,
+    /// The size of the run's largest value, if it has large ones.
+    pub(super) large_bytes: Option<u64>,
     pub(super) is_narrow: bool,
 }
 
@@ -98,27 +111,27 @@ impl LastCrash {
         let traits = faults.profile(seed);
         let can_burst =
             run.options.may_extend && !run.options.keeps_rate && run.profile.updates > 0;
+        let has_large_values = run.large_bytes.is_some();
         let is_about_space = faults.has_only(FamilyKind::FullDisk, seed);
         let is_about_crashes = faults.has_only_crashes(seed) && can_burst;
 
         let is_wanted = if run.is_narrow {
             is_about_space
                 || is_about_crashes
-                || run.has_large_values && faults.topology != Topology::Services
+                || has_large_values && faults.topology != Topology::Services
         } else {
-            run.has_large_values || rng.chance(traits.last_crash_ppm)
+            has_large_values || rng.chance(traits.last_crash_ppm)
         };
         let loss = faults.crash_of_all(rng).filter(|_| is_wanted)?;
 
-        // A snapshot would take the large values out of the log, and a full disk would refuse them.
-        let is_plain = !run.has_large_values;
+        // A full disk would refuse large values.
         let fills_disks = faults.has(FamilyKind::FullDisk)
             && !traits.rotates
             && !is_about_crashes
-            && (is_about_space || is_plain && rng.chance(FULL_DISKS_PPM));
+            && (is_about_space || !has_large_values && rng.chance(FULL_DISKS_PPM));
         let prelude = if fills_disks {
             Prelude::FullDisks(run.scale_us.min(faults.longest_us))
-        } else if is_plain && can_burst && (is_about_crashes || rng.chance(BURST_PPM)) {
+        } else if can_burst && (is_about_crashes || has_large_values || rng.chance(BURST_PPM)) {
             Prelude::Burst(Burst::draw(run, is_about_crashes, rng))
         } else {
             Prelude::Nothing
@@ -168,7 +181,7 @@ impl LastCrash {
                     (load.end_us, self.prelude) = (now_us, Prelude::Over);
                     return;
                 }
-                if !burst.is_over(load, sensors) && now_us < began_us + BURST_MAX_US {
+                if !burst.is_over(load, sensors, now_us) && now_us < began_us + BURST_MAX_US {
                     return;
                 }
 
@@ -185,17 +198,21 @@ impl LastCrash {
 }
 
 impl Burst {
-    /// Draws a burst. One that `is_deep` passes a round number, which the first warm-up of a search is too short for.
-    fn draw(run: &Facts<'_>, is_deep: bool, rng: &mut Draw) -> Self {
+    /// Draws a burst. That of a run that `is_about_crashes` passes a round number, which the first warm-up of a search is
+    /// too short for. It also lets its rare work end, because the earlier crashes have interrupted such work.
+    fn draw(run: &Facts<'_>, is_about_crashes: bool, rng: &mut Draw) -> Self {
         let period = run.profile.rare_work_every.filter(|it| *it <= PERIOD_MAX);
-        let is_deep = is_deep && run.options.depth == DEPTHS[0];
+        let is_deep = is_about_crashes && run.options.depth == DEPTHS[0];
+        let rest_min_us = run.scale_us / if is_about_crashes { 2 } else { 32 };
+
         Self {
             gap_us: run.fill_gap_us,
             patience_us: PATIENCE_SCALES * run.scale_us + 2 * run.faults.recovery_us,
-            rest_us: log_uniform(rng, run.scale_us / 32, run.scale_us),
+            rest_us: log_uniform(rng, rest_min_us, run.scale_us),
             depth: if is_deep { DEPTHS[2].updates } else { 0 },
             wait: WAIT_UPDATES + period.unwrap_or(0),
             tail: rng.between(1, TAIL_UPDATES_MAX),
+            large_bytes: run.large_bytes,
             stage: Stage::Lead(0),
             served: (0, 0),
         }
@@ -209,25 +226,43 @@ impl Burst {
     }
 
     fn has_stalled(&mut self, load: &Load, now_us: u64) -> bool {
-        if load.updates > self.served.0 {
+        if load.updates > self.served.0 || matches!(self.stage, Stage::Break(_)) {
             self.served = (load.updates, now_us);
         }
         now_us > self.served.1 + self.patience_us
     }
 
-    fn is_over(&mut self, load: &mut Load, sensors: &dyn Sensors) -> bool {
+    /// Begins the updates from whose files the nodes will restart.
+    fn aim(&mut self, load: &mut Load, sensors: &dyn Sensors) {
+        let until = load.updates + self.wait;
+        load.set_pace(self.gap_us, 1_000_000);
+        load.writes_new_keys = true;
+        load.large_values = Vec::from_iter(self.large_bytes.map(|it| (0, it)));
+        self.stage = match self.large_bytes {
+            Some(_) => Stage::Large(until),
+            None => Stage::Wait(until, sensors.file_changes()),
+        };
+    }
+
+    fn is_over(&mut self, load: &mut Load, sensors: &dyn Sensors, now_us: u64) -> bool {
+        let tail = Stage::Tail(load.updates + self.tail);
         match &self.stage {
-            Stage::Lead(until) if load.updates >= *until => {
-                self.stage = Stage::Wait(load.updates + self.wait, sensors.file_changes());
-                load.writes_new_keys = true;
+            Stage::Lead(until) if load.updates >= *until && self.depth > 0 => {
+                load.rest_all();
+                self.stage = Stage::Break(now_us + BREAK_US);
             }
+            Stage::Lead(until) if load.updates >= *until => self.aim(load, sensors),
+            Stage::Break(until_us) if now_us >= *until_us => self.aim(load, sensors),
             Stage::Wait(until, files)
                 if load.updates >= *until || sensors.file_changes() != *files =>
             {
-                self.stage = Stage::Tail(load.updates + self.tail);
+                self.stage = tail;
+            }
+            Stage::Large(until) if load.updates >= *until || load.large_values.is_empty() => {
+                self.stage = tail;
             }
             Stage::Tail(until) => return load.updates >= *until,
-            Stage::Lead(_) | Stage::Wait(..) => {}
+            Stage::Lead(_) | Stage::Break(_) | Stage::Wait(..) | Stage::Large(_) => {}
         }
         false
     }

@@ -80,13 +80,14 @@ const FAILOVER_MIN_US: u64 = 100_000;
 /// The highest factor by which the phase with faults raises the rate of operations.
 const SPEED_UP_MAX: u64 = 6;
 
-/// A server may store its vote like a snapshot. So in a rotation, this many slow calls must fit into a failover, unless
-/// each is this short.
+/// A server may store its vote like a snapshot. So in a run that depends on elections, this many slow calls must fit into a
+/// failover, unless each is this short.
 const ELECTION_CALLS: u64 = 12;
 const ELECTION_CALL_MIN_US: u64 = 40_000;
 
 /// The shares of runs that have each of these traits.
 const SLOW_RARE_WORK_PPM: u32 = 333_000;
+const BACKOFF_PPM: u32 = 500_000;
 const LONG_BURSTS_PPM: u32 = 400_000;
 const SPARE_CLIENTS_PPM: u32 = 875_000;
 
@@ -132,15 +133,29 @@ pub fn rare_work_us(timing_seed: u64) -> u64 {
     u64::from(rng.chance(SLOW_RARE_WORK_PPM)) * log_uniform(&mut rng, 32_000, 256_000)
 }
 
-/// Draws a seed for the speed of disks and threads that suits a profile.
+/// Draws whether a connection waits for its next retransmission after a partition.
+pub fn backs_off(timing_seed: u64) -> bool {
+    Stream::BACKOFF.of(timing_seed).chance(BACKOFF_PPM)
+}
+
+/// Draws a seed for the speed of disks, threads and connections that suits a profile.
 fn draw_timing_seed(profile: &FaultProfile, scale_us: u64, rng: &mut Draw) -> u64 {
     let work_max_us = (scale_us / ELECTION_CALLS).max(ELECTION_CALL_MIN_US);
+    let work_us = match (profile.slows_rare_work, profile.rotates) {
+        (true, _) => 1..=work_max_us,
+        (false, true) => 0..=work_max_us,
+        (false, false) => 0..=u64::MAX,
+    };
+    // If one cut follows another, the waits of a connection keep doubling, and soon no majority is connected.
+    let may_back_off = !profile.rotates && !profile.tests_leases;
+    let is_race = profile.name == Technique::Race;
+
     loop {
         let seed = rng.next_u64();
-        let misses_races =
-            profile.name == Technique::Race && preemption_every(seed) != RACE_PREEMPTION_INTERVAL;
-        let prevents_elections = profile.rotates && rare_work_us(seed) > work_max_us;
-        if !misses_races && !prevents_elections {
+        if work_us.contains(&rare_work_us(seed))
+            && (may_back_off || !backs_off(seed))
+            && (!is_race || preemption_every(seed) == RACE_PREEMPTION_INTERVAL)
+        {
             return seed;
         }
     }
@@ -317,16 +332,13 @@ impl WarmRun {
         self.lag_ends_us = now_us + delay_us.min(faults.longest_us / 4);
 
         if traits.tests_leases && !self.load.lock().placement.threads.is_empty() {
-            self.leases = Some(Leases::new(
-                self.scale_us,
-                faults.longest_us,
-                self.lag_ends_us,
-            ));
+            self.leases = Some(Leases::new(&faults, self.scale_us, self.lag_ends_us));
         }
         debug!(target: NEMESIS, at_us = now_us, length_us = self.length_us, value_bytes_max, "warmed up: {profile:?}");
         nemesis.begin_overlap(faults.clone(), seed);
         nemesis.pacing = self.pacing(seed, faults.end_us - now_us);
         nemesis.hold_back(self.awaits_work || self.leases.is_some());
+        let large_bytes = self.load.lock().large_values.iter().map(|it| it.1).max();
         let facts = Facts {
             options: &self.options,
             faults: &faults,
@@ -334,7 +346,7 @@ impl WarmRun {
             seed,
             scale_us: self.scale_us,
             fill_gap_us: self.warm_up.fill_gap_us(),
-            has_large_values: value_bytes_max > 0,
+            large_bytes,
             is_narrow: nemesis.is_narrow(),
         };
         self.last_crash = LastCrash::draw(&facts, &mut rng);

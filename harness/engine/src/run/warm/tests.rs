@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use tribunal_histories::{Kind, Value};
 
 use super::*;
-use crate::plan::generator::Interpreter;
+use crate::plan::generator::{Call, Interpreter};
 use crate::plan::lineage::DEPTHS;
 use crate::plan::nemesis::{
     Ending, NextFault, Outcome, Progress, RotationRound, RoundScript, Selection,
 };
+use crate::plan::workload::large_values::has_large_value;
 use crate::plan::workload::witnesses::with_old_witnesses;
 use crate::plan::workload::{self, Entry};
 
@@ -211,14 +212,14 @@ fn a_run_may_end_by_depending_on_each_follower_with_few_updates() {
 
 /// The end of the run that has only kills.
 struct KillsOnly {
-    /// The number of successful updates, and the keys of the writes among them.
+    /// The number of successful updates, and the writes among them.
     updates: u64,
-    written: Vec<Value>,
+    written: Vec<Call>,
     has_last_crash: bool,
 }
 
 /// Makes that run of `kv` on the model. If it `stalls`, nothing succeeds once the other faults have ended.
-fn kills_only(stalls: bool) -> KillsOnly {
+fn kills_only(stalls: bool, value_bytes_max: u64) -> KillsOnly {
     let kv = Entry::find("kv").unwrap();
     let options = WarmOptions {
         depth: DEPTHS[0],
@@ -233,7 +234,7 @@ fn kills_only(stalls: bool) -> KillsOnly {
     ) = (1, Some(120));
     run.options.faults.time_scale_us = Some(FAILOVER_MIN_US);
     let seed = (0..16).find(|it| run.options.faults.has_only_crashes(*it));
-    run.begin_faults(seed.unwrap(), 0, 0, &mut nemesis);
+    run.begin_faults(seed.unwrap(), value_bytes_max, 0, &mut nemesis);
 
     let (mut clients, mut context) = (Interpreter::new(run.generator(), 6, 0), healthy());
     let (mut updates, mut written, mut has_last_crash) = (0, Vec::new(), false);
@@ -250,7 +251,7 @@ fn kills_only(stalls: bool) -> KillsOnly {
             let kind = if is_ok { Kind::Ok } else { Kind::Fail };
             clients.complete(now_us, it.thread, kind, &Value::Nil);
             updates += u64::from(is_ok && it.call.function != "read");
-            written.extend((is_ok && it.call.function == "write").then_some(it.call.key));
+            written.extend((is_ok && it.call.function == "write").then_some(it.call));
         }
     }
     KillsOnly {
@@ -262,18 +263,105 @@ fn kills_only(stalls: bool) -> KillsOnly {
 
 #[test]
 fn a_last_crash_follows_rare_work_under_writes_that_stay_visible() {
-    let run = kills_only(false);
+    let run = kills_only(false, 0);
 
     assert!(run.has_last_crash);
     // The first snapshot after 1,050 updates is at 1,080.
     assert!((1_081..=1_090).contains(&run.updates), "{}", run.updates);
-    let last_keys = BTreeSet::from_iter(run.written.iter().rev().take(12));
+    let last_keys = BTreeSet::from_iter(run.written.iter().rev().take(12).map(|it| &it.key));
     assert_eq!(last_keys.len(), 12);
 }
 
 #[test]
+fn a_last_crash_follows_a_large_value_before_a_snapshot_can() {
+    let run = kills_only(false, 80_000);
+
+    assert!(run.has_last_crash && run.updates < 1_080);
+    let mut last_writes = run.written.iter().rev().take(9);
+    assert!(last_writes.any(|it| has_large_value(&it.value)));
+}
+
+#[test]
+fn the_timing_of_a_run_suits_its_profile() {
+    let mut faults = warm_run("partition,kill", usize::MAX).options.faults;
+    (faults.has_aimed, faults.time_scale_us) = (true, Some(600_000));
+    let timings = |seed| {
+        let (profile, mut rng) = (faults.profile(seed), Stream::WARM_RUN.of(seed));
+        [(); 32].map(|()| draw_timing_seed(profile, 600_000, &mut rng))
+    };
+    let [leases, rotation, crashes, _, partial_cuts] = [0, 1, 2, 3, 4].map(timings);
+
+    assert!(!leases.into_iter().chain(rotation).any(backs_off));
+    assert!(partial_cuts.into_iter().any(backs_off));
+    let mut rare_work = crashes.into_iter().map(rare_work_us);
+    assert!(rare_work.all(|it| (32_000..=50_000).contains(&it)));
+}
+
+/// Makes the test of leases on a model in which n1 leads, and the others serve from 300 ms after it was cut off. Returns
+/// the faults, and the operations at n1 during a cut.
+fn test_of_leases(selection: &str) -> Vec<String> {
+    let (mut run, mut nemesis) = (warm_run(selection, usize::MAX), Nemesis::default());
+    run.warm_up.profile.failover_us = Some(400_000);
+    run.begin_faults(0, 0, 0, &mut nemesis);
+
+    let mut clients = Interpreter::new(run.generator(), 6, 0);
+    let mut context = NemesisContext {
+        leaders: vec![NodeId(0)],
+        ..healthy()
+    };
+    let (mut steps, mut cut_us, mut acknowledged) = (Vec::new(), None, None);
+    while !run.is_over() {
+        context.time_us += 1_000;
+        let now_us = context.time_us;
+        while let NextFault::Inject(fault) = nemesis.poll(&context) {
+            match &fault {
+                Fault::Partition(_) => (cut_us, acknowledged) = (Some(now_us), None),
+                Fault::Heal => cut_us = None,
+                Fault::Pause { nodes } => context.paused.extend(nodes),
+                Fault::Resume { .. } => context.paused.clear(),
+                _ => {}
+            }
+            steps.push(fault.to_string());
+        }
+
+        while let Next::Operation(it) = clients.next(now_us) {
+            let is_ok = cut_us.is_none_or(|it| now_us >= it + 300_000);
+            let kind = if is_ok { Kind::Ok } else { Kind::Fail };
+            clients.complete(now_us, it.thread, kind, &Value::Nil);
+            if cut_us.is_some() && it.thread % 3 == 0 {
+                assert_eq!(acknowledged, Some(it.call.key));
+                steps.push(it.call.function.to_owned());
+            } else if is_ok {
+                acknowledged = Some(it.call.key);
+            }
+        }
+        run.follow_faults(&mut nemesis, &context, &Model { updates: 0, now_us });
+    }
+    steps
+}
+
+#[test]
+fn a_deposed_leader_is_read_after_each_allowed_way_of_cutting_it_off() {
+    let steps = test_of_leases("partition,pause,clock").join("; ");
+    let isolations = Vec::from_iter(steps.split("; heal the network; ").take(5));
+    assert_eq!(
+        isolations,
+        [
+            "partition n1 | n2 n3; read",
+            "partition n2 drops n1, n3 drops n1; read",
+            "partition n1 | n2 n3; pause n1; read; read; read; resume n1",
+            "partition n1 | n2 n3; bump the clocks of n1 by -512000 us; read",
+            "reset the clocks; partition n1 | n2 n3; read",
+        ]
+    );
+
+    let steps = test_of_leases("partition").join("; ");
+    assert!(!steps.contains("pause") && !steps.contains("clock"));
+}
+
+#[test]
 fn a_last_crash_does_not_cure_a_cluster_that_has_stalled() {
-    assert!(!kills_only(true).has_last_crash);
+    assert!(!kills_only(true, 0).has_last_crash);
 }
 
 #[test]

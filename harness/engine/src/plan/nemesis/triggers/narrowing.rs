@@ -9,7 +9,7 @@ use super::allowed::AllowedFaults;
 use super::fault_types::Kind;
 use crate::plan::nemesis::FamilyKind;
 
-/// The order in which families get a run of their own.
+/// The order in which families get a simple run.
 const ORDER: [Kind; 6] = [
     Kind::Pause,
     Kind::Crash,
@@ -34,15 +34,18 @@ impl AllowedFaults {
         names
     }
 
-    /// Lists the families that get a run of their own.
+    /// Lists all families, in the order of their simple runs.
     pub(super) fn single_families(&self) -> Vec<&'static str> {
         self.families_of(&ORDER)
     }
 
-    /// Returns whether a seed has only the first family that crashes nodes.
+    pub(super) fn crash_families(&self) -> Vec<&'static str> {
+        self.families_of(&[Kind::Crash])
+    }
+
+    /// Returns whether a seed has only the families that crash nodes.
     pub(crate) fn has_only_crashes(&self, seed: u64) -> bool {
-        let only = self.single_family(seed);
-        only.is_some() && only.as_ref() == self.families_of(&[Kind::Crash]).first()
+        self.simple_families(seed) == Some(self.crash_families())
     }
 
     /// Draws two or three families, of which one causes outages, if there are more than that.

@@ -498,7 +498,7 @@ impl OverlappingLanes {
 /// Limits the families of a warm run, if its profile has only a few. Returns whether it did.
 fn narrow(allowed: &mut AllowedFaults, profile: Technique, seed: u64, rng: &mut Draw) -> bool {
     let names = match profile {
-        Technique::Simple => allowed.single_family(seed).map(|it| vec![it]),
+        Technique::Simple => allowed.simple_families(seed),
         Technique::Rotation if allowed.time_scale_us.is_some() => {
             let is_narrow =
                 allowed.uses(Technique::Simple) && is_narrow_rotation(allowed.turn(seed));

@@ -15,6 +15,9 @@ use crate::plan::stream::Stream;
 
 const ALWAYS: u32 = 1_000_000;
 
+/// The names of the few families of a run, and its profile.
+type SimpleRun = (Vec<&'static str>, &'static FaultProfile);
+
 impl Topology {
     /// Returns the profiles that consecutive runs have in turn. Without a warm-up, a race needs
     /// [`SeedChoices::sees_call_sites`].
@@ -88,8 +91,8 @@ impl AllowedFaults {
             .expect("every topology has profiles")
     }
 
-    /// Lists the runs that have only one family, each with that family.
-    fn simple_runs(&self) -> Vec<(&'static str, &'static FaultProfile)> {
+    /// Lists the simple runs, each with its families. Those that crash nodes share one, because none masks another.
+    fn simple_runs(&self) -> Vec<SimpleRun> {
         let is_warm = self.time_scale_us.is_some();
         if !is_warm || self.topology != Topology::Replicas || !self.uses(Technique::Simple) {
             return Vec::new();
@@ -99,36 +102,42 @@ impl AllowedFaults {
             self.name_of(FamilyKind::Partition),
             self.name_of(FamilyKind::Pause),
         );
-        let run = |family| {
-            let rotates = [partition, pause].contains(&Some(family)) && self.can_rotate();
-            (family, if rotates { &SIMPLE_ROTATION } else { &SIMPLE })
+        let of_leaders = |profile| Some((vec![partition.filter(|_| self.nodes >= 3)?], profile));
+        let alone = |family| {
+            let rotates = [partition, pause].contains(&Some(family)) && self.allows(&ROTATION);
+            let profile = if rotates { &SIMPLE_ROTATION } else { &SIMPLE };
+            (vec![family], profile)
         };
 
-        let mut runs = Vec::from_iter(self.single_families().into_iter().map(run));
-        if let Some(partition) = partition.filter(|_| self.nodes >= 3) {
-            for (place, profile) in [(2, &LONG_PARTIAL_CUTS), (4, &LEASES)] {
-                runs.insert(place.min(runs.len()), (partition, profile));
-            }
-        }
-        runs
+        let crashes = self.crash_families();
+        let mut others = self.single_families();
+        others.retain(|it| !crashes.contains(it));
+
+        let first = [
+            of_leaders(&LEASES),
+            (!crashes.is_empty()).then_some((crashes, &SIMPLE_CRASHES)),
+            of_leaders(&LONG_PARTIAL_CUTS),
+        ];
+        let first = first.into_iter().flatten();
+        first.chain(others.into_iter().map(alone)).collect()
     }
 
     /// Every second run of a search is a simple one, until each has had its turn.
-    fn simple_run(&self, seed: u64) -> Option<(&'static str, &'static FaultProfile)> {
+    fn simple_run(&self, seed: u64) -> Option<SimpleRun> {
         let position = SeedChoices::of(seed).position;
-        let run = self.simple_runs().get(position / 2).copied();
+        let run = self.simple_runs().into_iter().nth(position / 2);
         run.filter(|_| position.is_multiple_of(2))
     }
 
-    /// Returns the only family of a seed.
-    pub(crate) fn single_family(&self, seed: u64) -> Option<&'static str> {
+    /// Returns the families of a seed, if its run is a simple one.
+    pub(super) fn simple_families(&self, seed: u64) -> Option<Vec<&'static str>> {
         self.simple_run(seed).map(|it| it.0)
     }
 
     /// Returns whether a seed has only this family, as a whole.
     pub(crate) fn has_only(&self, kind: FamilyKind, seed: u64) -> bool {
-        self.single_family(seed)
-            .is_some_and(|only| self.name_of(kind) == Some(only))
+        self.name_of(kind)
+            .is_some_and(|name| self.simple_families(seed) == Some(vec![name]))
     }
 
     fn allows(&self, profile: &FaultProfile) -> bool {
@@ -162,6 +171,8 @@ pub(crate) struct FaultProfile {
     pub(crate) rotates: bool,
     /// True if leaders are [isolated and read](crate::run::warm) instead, where the clients allow that.
     pub(crate) tests_leases: bool,
+    /// True if rare work, such as a snapshot, is always slow. Otherwise it is in some runs.
+    pub(crate) slows_rare_work: bool,
     /// The longest phase with faults of a warm run, in time scales.
     pub(crate) length: u64,
     /// True if faults of any kind are added in the last quarter, to expose damage.
@@ -196,6 +207,7 @@ const CHAINS: FaultProfile = FaultProfile {
     ],
     rotates: false,
     tests_leases: false,
+    slows_rare_work: false,
     length: 13,
     ends_mixed: false,
     half_scale_ppm: 0,
@@ -255,14 +267,22 @@ pub(super) const ROTATION: FaultProfile = FaultProfile {
     ..CHAINS
 };
 
-/// One family hits the leader a few times. One that crashes nodes also does so in the middle of their work.
+/// One family hits the leader a few times.
 const SIMPLE: FaultProfile = FaultProfile {
     name: Technique::Simple,
-    lanes: &[(&[LEADER_OUTAGES], ALWAYS), (&[QUICK_CRASHES], ALWAYS)],
+    lanes: &[(&[LEADER_OUTAGES], ALWAYS)],
     rotates: false,
     length: 6,
     slow_network_ppm: 0,
     ..ROTATION
+};
+
+/// Leaders crash, and so do other nodes in the middle of their work.
+const SIMPLE_CRASHES: FaultProfile = FaultProfile {
+    lanes: &[(&[LEADER_OUTAGES], ALWAYS), (&[QUICK_CRASHES], ALWAYS)],
+    slows_rare_work: true,
+    length: 10,
+    ..SIMPLE
 };
 
 /// One family takes a few leaders away, one after another.
@@ -283,7 +303,7 @@ const LONG_PARTIAL_CUTS: FaultProfile = FaultProfile {
 /// A leader is cut off, and is asked as soon as its successor has acknowledged an update.
 const LEASES: FaultProfile = FaultProfile {
     tests_leases: true,
-    length: 10,
+    length: 14,
     ..SIMPLE
 };
 

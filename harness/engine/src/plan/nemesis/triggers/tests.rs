@@ -330,28 +330,27 @@ fn a_cluster_that_needs_all_nodes_is_healed_unless_the_runtime_insists() {
 }
 
 #[test]
-fn a_search_begins_with_each_family_alone_and_keeps_runs_without_restarts() {
-    let allowed = allowed("partition,kill,pause,packet", 3);
+fn a_search_begins_with_simple_runs_and_keeps_runs_without_restarts() {
+    let allowed = allowed("partition,kill,disk,pause,packet", 3);
     let families = |seed| families_in(&allowed, seed).join(",");
 
-    let alone = Vec::from_iter(
-        seeds(&allowed, Technique::Simple)
-            .take_while(|it| *it < 12)
-            .map(families),
-    );
-    // Two of the partitions are long partial ones, and those for leases.
+    let simple = seeds(&allowed, Technique::Simple).map(|it| allowed.simple_families(it).unwrap());
+    // The first partitions are those for leases, and the second long partial ones.
     assert_eq!(
-        alone,
+        Vec::from_iter(simple.map(|it| it.join(","))),
         [
+            "partition",
+            "disk,kill",
+            "partition",
             "pause",
-            "kill",
-            "partition",
-            "partition",
             "partition",
             "packet"
         ]
     );
+    assert_eq!([6, 8, 10].map(families), ["pause", "partition", "packet"]);
 
+    let allowed = self::allowed("partition,kill,pause,packet", 3);
+    let families = |seed| families_in(&allowed, seed).join(",");
     let mut first = seeds(&allowed, Technique::Rotation).take(3).map(families);
     assert!(first.all(|it| it.contains("kill")));
 
