@@ -48,11 +48,11 @@ fn suspect(system: &dyn Recoverable) -> Option<Suspect> {
             && probes::is_inexhaustible(system, error.kind)
     });
 
-    let (node, of, (_, error)) = unexplained.max_by_key(|(_, _, (_, error))| error.at_us)?;
+    let (node, of, (pattern, error)) = unexplained.max_by_key(|(_, _, (_, error))| error.at_us)?;
     Some(Suspect {
         node,
         service: Service::new(error.kind, None),
-        series: (SERIES_GAPS * of.operations / error.count).clamp(SERIES.0, SERIES.1),
+        series: (SERIES_GAPS * of.gap(pattern)).clamp(SERIES.0, SERIES.1),
     })
 }
 
