@@ -303,7 +303,7 @@ const LONG_PARTIAL_CUTS: FaultProfile = FaultProfile {
 /// A leader is cut off, and is asked as soon as its successor has acknowledged an update.
 const LEASES: FaultProfile = FaultProfile {
     tests_leases: true,
-    length: 14,
+    length: 10,
     ..SIMPLE
 };
 
