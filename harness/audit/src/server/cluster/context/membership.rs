@@ -80,7 +80,7 @@ impl Membership {
     /// Returns whether some of the replicas are a majority, whichever requests with unknown outcomes still take effect. A
     /// node that is joining may need any other for that, so it does not count.
     pub(crate) fn is_sure_majority(&self, present: NodeSet, replicas: NodeSet) -> bool {
-        let (doubtful, working) = (self.roster.doubtful, present.without(self.joining));
+        let (doubtful, working) = (self.roster.doubtful(), present.without(self.joining));
         let worst = replicas.or(doubtful).without(working.and(doubtful));
         worst.has_majority_in(working)
     }
@@ -153,7 +153,7 @@ mod tests {
         let set = |nodes: &[u16]| NodeSet::from_iter(nodes.iter().copied().map(NodeId));
         let is_sure = |members, doubtful: &[u16], joining: &[u16]| {
             let mut membership = Membership::default();
-            (membership.roster.doubtful, membership.joining) = (set(doubtful), set(joining));
+            (membership.roster.may_join, membership.joining) = (set(doubtful), set(joining));
             let replicas = NodeSet::all(members);
             membership.is_sure_majority(replicas.without(set(&[0])), replicas)
         };

@@ -67,8 +67,9 @@ pub(crate) struct Roster {
     pub(crate) members: NodeSet,
     /// The members before each change.
     pub(crate) earlier: Vec<NodeSet>,
-    /// The nodes for which a request may still take effect, although their change is decided.
-    pub(crate) doubtful: NodeSet,
+    /// The nodes that a request may still add or remove, although their change is decided.
+    pub(crate) may_join: NodeSet,
+    pub(crate) may_leave: NodeSet,
     pub(crate) changes: Vec<Change>,
     pub(crate) min: usize,
     pub(crate) allows_overlap: bool,
@@ -85,6 +86,20 @@ impl Roster {
             let givers = NodeSet::from_iter(lists.iter().filter(|it| it.1 == *list).map(|it| it.0));
             list.without(stopped).has_majority_in(givers) && staying.has_majority_in(givers)
         })
+    }
+
+    /// Returns the nodes for which a request may still take effect.
+    pub(crate) fn doubtful(&self) -> NodeSet {
+        self.may_join.or(self.may_leave)
+    }
+
+    /// Records that a request for a node may take effect at any later time.
+    pub(crate) fn doubt(&mut self, node: NodeId, is_addition: bool) {
+        if is_addition {
+            self.may_join.insert(node);
+        } else {
+            self.may_leave.insert(node);
+        }
     }
 
     /// Returns the members after all undecided changes.
@@ -174,10 +189,14 @@ impl Roster {
     /// Records the answer to the request for a node. Returns its change if that has now failed.
     pub(crate) fn answer(&mut self, node: NodeId, answer: Answer, now_us: u64) -> Option<Change> {
         let index = self.changes.iter().position(|it| it.node == node)?;
-        let change = &mut self.changes[index];
-        if answer == Answer::Unknown || answer == Answer::Accepted && change.was_accepted {
-            self.doubtful.insert(node);
+        let Change {
+            kind, was_accepted, ..
+        } = self.changes[index];
+        if answer == Answer::Unknown || answer == Answer::Accepted && was_accepted {
+            self.doubt(node, kind.is_addition());
         }
+
+        let change = &mut self.changes[index];
         change.was_accepted |= answer == Answer::Accepted;
         change.was_unknown |= answer == Answer::Unknown;
 
@@ -212,7 +231,13 @@ impl Roster {
     /// explains is not adopted, so that it shows at the end of the run.
     pub(crate) fn confirm(&mut self, listed: NodeSet) -> NodeSet {
         let different = listed.or(self.members).without(listed.and(self.members));
-        let changed = different.and(self.changing().or(self.doubtful));
+        let late = self.may_join.and(listed).or(self.may_leave.without(listed));
+
+        // After a restart, nodes may give an earlier list. That proves nothing about a change that was only refused.
+        let is_new = !self.earlier.contains(&listed);
+        let begun = self.changes.iter().filter(|it| it.began_us.is_some());
+        let explained = begun.filter(|it| is_new || it.may_have_happened());
+        let changed = different.and(late.or(explained.map(|it| it.node).collect()));
 
         if !changed.is_empty() {
             self.earlier.push(self.members);
@@ -295,6 +320,22 @@ mod tests {
                 .is_some()
         );
         assert_eq!(roster.confirm(NodeSet::all(2)), NodeSet::of(N3));
+    }
+
+    #[test]
+    fn an_earlier_list_does_not_confirm_a_refused_change() {
+        for removal in [Answer::Accepted, Answer::Unknown] {
+            let mut roster = roster(&[(Remove, N3), (Add, N3)]);
+            roster.answer(N3, removal, 0);
+            assert_eq!(roster.confirm(NodeSet::all(2)), NodeSet::of(N3));
+
+            roster.begin_next(0).unwrap();
+            roster.answer(N3, Answer::Refused, 0);
+            assert!(roster.confirm(NodeSet::all(3)).is_empty());
+
+            roster.answer(N3, Answer::Unknown, 0);
+            assert_eq!(roster.confirm(NodeSet::all(3)), NodeSet::of(N3));
+        }
     }
 
     #[test]

@@ -343,7 +343,7 @@ impl Operator {
 
         // That request may have been a repetition.
         if self.requests.remove(&node).is_some() {
-            run.membership.roster.doubtful.insert(node);
+            run.membership.roster.doubt(node, is_addition);
         }
         if is_addition {
             // A shrunk script may have no operation for it.
