@@ -15,6 +15,7 @@ use tribunal_engine::recovery::{Blame, Part, Recoverable, Work, probes};
 use tribunal_histories::{EventRecord, History, Kind, NodeId, NodeSet, Process, Value};
 
 use super::Recovery;
+use super::patience::SHORT_WAIT_US;
 use crate::omissions::KEY_NOT_COMPARED;
 use crate::output::shown;
 use crate::server::judge::history_so_far;
@@ -64,6 +65,22 @@ impl Comparison<'_> {
         self.states(key)
             .iter()
             .all(|it| self.objects.missed_update(key, it, self.order).is_some())
+    }
+
+    /// Lists the witnesses that must have a value, and that were read without success.
+    fn unreadable(&self) -> Vec<Value> {
+        let is_unreadable = |key: &&Value| {
+            self.answers.get(*key).is_some_and(Answers::is_empty)
+                && self
+                    .objects
+                    .missed_update(key, &Value::Nil, self.order)
+                    .is_some()
+        };
+        self.witnesses
+            .iter()
+            .filter(is_unreadable)
+            .cloned()
+            .collect()
     }
 
     fn pending(&self) -> Vec<Value> {
@@ -134,6 +151,7 @@ impl Recovery<'_> {
         }
 
         if !may_lag {
+            self.await_witnesses(&mut comparison);
             comparison.keys = Vec::from_iter(
                 comparison
                     .pending()
@@ -160,6 +178,25 @@ impl Recovery<'_> {
                 .extend(answers.into_iter().map(|(node, it)| (it.0, node)));
         }
         has_converged
+    }
+
+    /// Asks again for the witnesses that no node has returned. One that stays unreadable may be lost.
+    fn await_witnesses(&mut self, comparison: &mut Comparison<'_>) {
+        if comparison.unreadable().is_empty() || self.needs_operator() {
+            return;
+        }
+
+        let watch = Watch::new(self.now_us(), self.limit_us().min(SHORT_WAIT_US));
+        let stalls = watch.follow(self, Self::can_probe, |this| {
+            let keys = comparison.unreadable();
+            this.read_keys(comparison, &keys[..keys.len().min(BATCH)]);
+
+            let work = Work::new(Part::Values, NodeSet::EMPTY, Blame::Deferred);
+            Vec::from_iter((!comparison.unreadable().is_empty()).then_some(work))
+        });
+        if let (Some(_), [key, ..]) = (stalls, &*comparison.unreadable()) {
+            self.cluster.run.evidence.omit(key_not_compared(key));
+        }
     }
 
     /// Chooses the keys to compare, and takes the answers to the final reads.
