@@ -1,5 +1,7 @@
 //! Shows progress on standard error: a bar on a terminal, and a line now and then in a log.
 
+mod log;
+
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
@@ -7,12 +9,13 @@ use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use tribunal_engine::util::quantity::counted;
 use tribunal_engine::util::secrets;
 
+use self::log::Log;
+
 pub enum Progress {
     /// A bar on a terminal, or a spinner.
     Bar(ProgressBar),
     Lines {
-        last: Instant,
-        last_text: String,
+        log: Log,
         /// The expected number of runs, or 0 if it is unknown.
         total: u64,
     },
@@ -21,12 +24,6 @@ pub enum Progress {
 
 /// The time between two updates of a bar's clock.
 const TICK_EVERY: Duration = Duration::from_millis(250);
-
-/// The time between two lines in a log.
-const LINE_EVERY: Duration = Duration::from_secs(5);
-
-/// The time after which a line is printed again although it has not changed, so that CI sees a sign of life.
-const REPEAT_EVERY: Duration = Duration::from_secs(60);
 
 impl Progress {
     /// Returns the progress display for `total` runs, or for an unknown number if `total` is 0. Shows nothing if
@@ -41,7 +38,16 @@ impl Progress {
 
     /// Returns the progress display for something without a known end. Shows nothing if `quiet`.
     pub fn without_end(quiet: bool) -> Self {
-        Self::new("{spinner} {msg}", 0, quiet)
+        Self::new("{spinner} {elapsed}  {msg}", 0, quiet)
+    }
+
+    /// Does some work, and shows what that is if it takes long.
+    pub fn during<T>(what: &str, quiet: bool, work: impl FnOnce() -> T) -> T {
+        let mut progress = Self::without_end(quiet);
+        progress.tick(what);
+        let result = work();
+        progress.finish();
+        result
     }
 
     fn new(template: &str, total: u64, quiet: bool) -> Self {
@@ -50,8 +56,7 @@ impl Progress {
         }
         if !io::stderr().is_terminal() {
             return Self::Lines {
-                last: now(),
-                last_text: String::new(),
+                log: Log::new(),
                 total,
             };
         }
@@ -103,17 +108,9 @@ impl Progress {
         match self {
             Self::Bar(bar) => {
                 bar.set_message(crate::escape::line(text).into_owned());
-                bar.tick();
+                bar.enable_steady_tick(TICK_EVERY);
             }
-            Self::Lines {
-                last, last_text, ..
-            } => {
-                if is_due(last.elapsed(), text == last_text) {
-                    *last = now();
-                    text.clone_into(last_text);
-                    note(text);
-                }
-            }
+            Self::Lines { log, .. } => log.set(text),
             Self::Quiet => {}
         }
     }
@@ -121,8 +118,11 @@ impl Progress {
     /// Shows what is being done now.
     pub fn say(&self, what: &str) {
         match self {
-            Self::Bar(bar) => bar.set_message(crate::escape::line(what).into_owned()),
-            Self::Lines { .. } => note(what),
+            Self::Bar(bar) => {
+                bar.set_message(crate::escape::line(what).into_owned());
+                bar.enable_steady_tick(TICK_EVERY);
+            }
+            Self::Lines { log, .. } => log.print(what),
             Self::Quiet => {}
         }
     }
@@ -136,20 +136,12 @@ impl Progress {
     }
 
     pub fn finish(&self) {
-        if let Self::Bar(bar) = self {
-            bar.finish_and_clear();
+        match self {
+            Self::Bar(bar) => bar.finish_and_clear(),
+            Self::Lines { log, .. } => log.set(""),
+            Self::Quiet => {}
         }
     }
-}
-
-/// Returns whether a line of progress is printed, this long after the previous one.
-fn is_due(elapsed: Duration, is_repeated: bool) -> bool {
-    elapsed
-        >= if is_repeated {
-            REPEAT_EVERY
-        } else {
-            LINE_EVERY
-        }
 }
 
 #[expect(

@@ -10,7 +10,7 @@ use tribunal_engine::investigate::regression::{Regression, State, file};
 use tribunal_explore::is_exploration;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::violation_label;
-use tribunal_report::progress::note;
+use tribunal_report::progress::{Progress, note};
 use tribunal_report::terminal::print;
 use tribunal_session::files::keepable::Keepable;
 use tribunal_session::files::{REGRESSION_FILE, subfolders};
@@ -120,7 +120,9 @@ impl Args {
         }
 
         let finds_needs = self.accept.is_some() && entry.needs.is_none();
-        let trial = trial::run(entry, &failure.entry, path, finds_needs, resolved);
+        let trial = Progress::during(&format!("running {}", entry.id), false, || {
+            trial::run(entry, &failure.entry, path, finds_needs, resolved)
+        });
         let refined = trial.as_ref().ok().and_then(|it| it.refined.as_ref());
         let has_changed = file::add(
             path,

@@ -9,6 +9,7 @@ use tribunal_engine::run::events::{GROUPS, TIMELINE_VERSION, Timeline};
 use tribunal_engine::util::moment::Moment;
 use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::{Exit, Failure, interrupted};
+use tribunal_report::progress::Progress;
 use tribunal_report::progress::note;
 use tribunal_report::timeline::{place, rows, what};
 use tribunal_report::{escape, json, terminal};
@@ -107,7 +108,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
                 return Err(Failure::cannot("read", &file)(error).into());
             }
             interrupt::listen()?;
-            world::timeline(&folder, &interrupted)?
+            Progress::during("repeating the run", false, || {
+                world::timeline(&folder, &interrupted)
+            })?
         }
     };
 

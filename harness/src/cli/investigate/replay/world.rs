@@ -15,6 +15,7 @@ use tribunal_engine::util::quantity::counted;
 use tribunal_report::directory::{kept, link_latest};
 use tribunal_report::exit::{Exit, Failure, interrupted};
 use tribunal_report::explanation::Explanation;
+use tribunal_report::progress::Progress;
 use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report};
 use tribunal_session::files::keepable::{Keepable, REPLAYED};
@@ -26,6 +27,8 @@ use super::nearby::Rerun;
 use super::{Args, Comparison, of_verdict};
 use crate::cli::Resolved;
 use crate::cli::files::recording::before_shrinking;
+
+const REPEATING: &str = "repeating the run";
 
 /// The most changed files that a note names.
 const CHANGES_SHOWN: usize = 5;
@@ -117,7 +120,9 @@ pub(super) fn replay_changed(
         Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
     let why = "--set needs a run folder for the new logs; choose a writable one with `--out-dir`";
     let parent = publisher.path().ok_or(Failure::io(why))?.join("nodes");
-    let variant = world::replay_with(&folder, &args.plan.set, &parent, &interrupted);
+    let variant = Progress::during(REPEATING, args.report.quiet, || {
+        world::replay_with(&folder, &args.plan.set, &parent, &interrupted)
+    });
     let variant = variant.map_err(|error| {
         if interrupted() {
             interrupt::failure()
@@ -187,7 +192,9 @@ fn first_difference(again: &world::Replay) -> Option<String> {
 /// Repeats a run of an audit in virtual time.
 pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
     interrupt::listen()?;
-    let again = world::replay(&folder, &interrupted)?;
+    let again = Progress::during(REPEATING, args.report.quiet, || {
+        world::replay(&folder, &interrupted)
+    })?;
     let is_failure = folder.join(REGRESSION_FILE).is_file();
     let has_changed = again.has_changed_files || is_failure && !again.changes.is_empty();
     if again.is_identical == Some(false) && has_changed && !interrupted() {
@@ -212,7 +219,9 @@ pub(super) fn replay(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyho
         again.judged.run.outcomes.verdict.answer(),
     ) {
         // An audit that was interrupted has not built the timeline of its failure.
-        (Some(true), Answer::Invalid) => world::timeline(&folder, &interrupted).ok(),
+        (Some(true), Answer::Invalid) => Progress::during(REPEATING, args.report.quiet, || {
+            world::timeline(&folder, &interrupted).ok()
+        }),
         (Some(true), _) => timeline::read(&folder).ok(),
         _ => None,
     };
