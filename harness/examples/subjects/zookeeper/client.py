@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A client of ZooKeeper by kazoo (Debian's python3-kazoo).
 
-usage: client.py HOST:PORT synced|local     local: a read is what the server has that is asked
+usage: client.py HOST:PORT ordered|synced|local     what precedes a read: a write, a sync, or nothing
 """
 
 import sys
@@ -74,7 +74,9 @@ def carry_out(f, key, value):
         if f == "delete":
             # A node that is created again has version 0 again, which would let a cas swap a value that it never saw.
             return write(zookeeper, path, b"")
-        if READS == "synced":
+        if READS == "ordered":
+            write(zookeeper, "/barrier", b"")
+        elif READS == "synced":
             zookeeper.sync("/")
         data, state = zookeeper.get(path)
         if f == "read":
