@@ -21,7 +21,7 @@ kinds! {
     SCHEDULED_FAULT_SKIPPED = "scheduled-fault-skipped", Some(Topic::Faults);
     /// A change of members that was refused. It has a topic only if it was scheduled.
     MEMBER_CHANGE_REFUSED = "member-change-refused", Some(Topic::Faults);
-    /// A graceful stop that timed out during other faults.
+    /// A graceful stop that timed out during other faults, or after a time that the file does not state.
     STOP_DISTURBED = "stop-disturbed", None;
     /// A feature that this machine or its kernel lacks.
     MACHINE_LIMITED = "machine-limited", None;

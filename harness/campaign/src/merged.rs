@@ -19,7 +19,7 @@ use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::summary::reason;
-use tribunal_report::{NEXT, Report, escape};
+use tribunal_report::{NEXT, Report, UNTESTED, escape};
 use tribunal_session::files::outputs;
 use tribunal_session::outcome::{Outcome, StoredFailure, Totals};
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
@@ -441,7 +441,7 @@ impl Merged {
 
         let untested = Vec::from_iter(self.limits.untested.iter().map(String::as_str));
         if !untested.is_empty() {
-            report.add_fact("untested", untested.join(", "));
+            report.add_fact(UNTESTED, untested.join(", "));
         }
 
         let counts = [

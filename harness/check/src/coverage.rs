@@ -1,14 +1,14 @@
 //! Says what a valid history has tested, and what it lacks.
 //!
 //! ```text
-//! covered     model cas-register; successful: 20 read, 25 write
-//! never seen  a successful cas, a recorded fault
+//! covered    model cas-register; successful: 20 read, 25 write
+//! not tried  a successful cas, a recorded fault
 //! ```
 
 use tribunal_checkers::CheckerEntry;
 use tribunal_engine::util::quantity::grouped;
 use tribunal_histories::{History, Kind, Process};
-use tribunal_report::{Fact, NEVER_SEEN, NEXT};
+use tribunal_report::{Fact, NEXT, NOT_TRIED};
 
 /// The most kinds of operations that are named.
 const NAMED_MAX: usize = 6;
@@ -64,7 +64,7 @@ pub(crate) fn facts(history: &History, checker: &str) -> Vec<Fact> {
     lacking.extend((!has_fault).then(|| "a recorded fault".to_owned()));
 
     let mut facts = vec![Fact::new("covered", covered)];
-    facts.extend((!lacking.is_empty()).then(|| Fact::new(NEVER_SEEN, lacking.join(", "))));
+    facts.extend((!lacking.is_empty()).then(|| Fact::new(NOT_TRIED, lacking.join(", "))));
     facts
 }
 

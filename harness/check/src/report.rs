@@ -11,7 +11,7 @@ use tribunal_histories::{History, Kind, Process, Value};
 use tribunal_report::exit::Exit;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::summary::outcomes_in_words;
-use tribunal_report::{Fact, Report, sentences};
+use tribunal_report::{Fact, Report, UNTESTED, sentences};
 
 use super::checked::{CheckStopped, Checked};
 use super::coverage;
@@ -96,9 +96,7 @@ fn of_checked<'a>(
     if let Judgement::Unknown { not_searched, .. } = &verdict.judgement
         && !not_searched.is_empty()
     {
-        report
-            .facts
-            .extend(listed("not searched", not_searched, "\n"));
+        report.facts.extend(listed(UNTESTED, not_searched, "\n"));
         report.add_fact("limits", limits(checked, options));
     }
     if has_statistics {
@@ -116,9 +114,7 @@ fn of_followed<'a>(name: &str, followed: &Followed) -> Report<'a> {
             let headline = sentences::headline(verdict).to_owned();
             let mut report = Report::new(name, status_of(verdict), headline);
             if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
-                report
-                    .facts
-                    .extend(listed("not checked", not_searched, "\n"));
+                report.facts.extend(listed(UNTESTED, not_searched, "\n"));
             }
             report
         }

@@ -27,6 +27,9 @@ use super::script::{SUBJECT, replay};
 use super::shrink::{SHRINK_STEPS, shrink};
 use super::violation::is_of_history;
 
+/// The cost of delivering a message or a timeout and waiting for its effects, in system calls.
+const CALLS_PER_EVENT: u64 = 10;
+
 impl Subject for Plan {
     fn describe(&self) -> Description {
         let affinity = self.affinity();
@@ -91,6 +94,7 @@ impl Subject for Plan {
         if let Some(programs) = &self.programs {
             run = programs.check(run);
         }
+        run.feedback.work = CALLS_PER_EVENT * run.outcomes.stats.events;
 
         if run.outcomes.verdict.answer() == Answer::Invalid {
             self.kept().violated.insert(run.outcomes.violated.clone());

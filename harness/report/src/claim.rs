@@ -20,7 +20,7 @@ use tribunal_engine::judge::obligation::{Cause, Obligation, Unmet};
 use tribunal_engine::util::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
 
-use crate::report::Fact;
+use crate::report::{Fact, UNTESTED};
 
 /// A complete search of fewer states is called a smoke test.
 pub const SMOKE_TEST_STATES: usize = 1_000;
@@ -243,8 +243,8 @@ impl Claim {
             Fact::new("checked", checked.join(", ")),
             Fact::new("exhausted", exhausted.join("\n")),
             Fact::new("bounds", bounds.join("\n")),
-            Fact::new("unchecked", self.unchecked_by_reason().join("\n")),
-            Fact::new("untested", untested.join(", ")),
+            Fact::new(UNTESTED, self.unchecked_by_reason().join("\n")),
+            Fact::new(UNTESTED, untested.join(", ")),
         ];
         facts.retain(|fact| !fact.text.is_empty());
         facts

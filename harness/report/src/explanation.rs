@@ -184,9 +184,7 @@ impl<'a> Explanation<'a> {
             .splice(0..0, first.into_iter().flatten());
 
         explanation.needs_no_fault = needs_no_fault(finding);
-        explanation
-            .reasons
-            .extend(level_advice(finding).into_iter().map(str::to_owned));
+        explanation.reasons.extend(level_advice(finding));
         explanation.reasons.extend(replay_warning(finding));
         explanation
             .reasons
@@ -340,20 +338,26 @@ fn needs_no_fault(finding: &Finding) -> bool {
 }
 
 /// Returns advice for a system that may promise less than was checked.
-fn level_advice(finding: &Finding) -> Vec<&'static str> {
+fn level_advice(finding: &Finding) -> Vec<String> {
     let mut advice = Vec::new();
     let may_be_lag = decisive(&finding.verdict).signature.as_deref() == Some(STALE_READ);
     if may_be_lag && finding.subject.weaker_level.is_none() && needs_no_fault(finding) {
-        advice.push("This needs no fault. If reads may be stale, use `--level stale-reads`, or begin the subject file with `level = \"stale-reads\"`. That still finds lost writes and diverging replicas.");
+        let format = finding.subject.file_format;
+        let in_file =
+            format.map_or_default(|it| format!(", or {}", it.advise(&["level"], "stale-reads")));
+        advice.push(format!(
+            "This needs no fault. If reads may be stale, use `--level stale-reads`{in_file}. That still finds lost writes and diverging replicas."
+        ));
     }
 
     if let (Anomaly::Isolation { .. }, Some(_)) = (&finding.anomaly, &finding.artifacts.check) {
-        advice.push(match finding.subject.weaker_level {
+        let weaker = match finding.subject.weaker_level {
             Some(_) => "If a read may return any earlier value, use `--level stale-reads`.",
             None => "If the system promises a weaker isolation level, select it with `--level`.",
-        });
+        };
+        advice.push(weaker.to_owned());
         if !finding.faults().is_empty() {
-            advice.push("Commits that a fault has undone also look like this. Try `--faults none` before you lower the level.");
+            advice.push("Commits that a fault has undone also look like this. Try `--faults none` before you lower the level.".to_owned());
         }
     }
     advice

@@ -75,6 +75,13 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "totals": conclusion.totals,
     });
 
+    let doubts = decision.all_doubts().into_iter();
+    let advice = doubts.filter_map(|doubt| match doubt {
+        Doubt::Omitted(omission) => omission.advice.as_deref().cloned(),
+        _ => None,
+    });
+    json["advice"] = json!(Vec::from_iter(advice.chain(conclusion.declaration())));
+
     if let Some(disabled) = conclusion.disabled_faults() {
         json["disabled_faults"] = json!(disabled.names);
     }

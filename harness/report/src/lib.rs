@@ -41,4 +41,4 @@ pub mod table;
 pub mod terminal;
 pub mod timeline;
 
-pub use report::{Checked, Fact, NEVER_SEEN, NEXT, NOT_TRIED, Report, Tested};
+pub use report::{Checked, DISABLED, Fact, NEXT, NOT_TRIED, Report, Tested, UNTESTED};

@@ -25,23 +25,14 @@ use crate::explanation::Explanation;
 /// The label of what to run next.
 pub const NEXT: &str = "next";
 
-/// The label of the faults or timings that a test could have had, but did not.
+/// The label of the faults and situations that a test could have had, but did not. More runs may reach them.
 pub const NOT_TRIED: &str = "not tried";
 
-/// The label of the situations that never occurred.
-pub const NEVER_SEEN: &str = "never seen";
+/// The label of what the verdict does not cover, such as a property without evidence.
+pub const UNTESTED: &str = "untested";
 
-/// The labels of the facts that say what a test has left out.
-const LIMITS: [&str; 8] = [
-    NOT_TRIED,
-    NEVER_SEEN,
-    "disabled",
-    "not checked",
-    "not searched",
-    "skipped",
-    "unchecked",
-    "untested",
-];
+/// The label of what the settings have switched off.
+pub const DISABLED: &str = "disabled";
 
 /// The result of a test, for people.
 #[derive(Clone, Debug)]
@@ -104,7 +95,7 @@ impl Fact {
 
     /// Returns whether it says what a test has left out.
     pub fn is_limit(&self) -> bool {
-        LIMITS.contains(&self.label)
+        [NOT_TRIED, UNTESTED, DISABLED].contains(&self.label)
     }
 }
 

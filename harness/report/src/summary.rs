@@ -25,7 +25,7 @@ mod unmet;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclude::{Conclusion, Decision, Doubt};
-use tribunal_engine::judge::evidence::{IsolationLevels, Omission};
+use tribunal_engine::judge::evidence::IsolationLevels;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::judge::omission::kinds::{RDRAND_VISIBLE, REAL_TIME, RUNNING_DATABASE};
 use tribunal_engine::plan::nemesis::{Fault, Grudge};
@@ -41,7 +41,7 @@ pub use effects::effects;
 pub use statistics::outcomes_in_words;
 
 use crate::explanation::{Explanation, planted};
-use crate::report::{Checked, Fact, Report};
+use crate::report::{Checked, DISABLED, Fact, Report, UNTESTED};
 use crate::sql;
 
 /// A sweep whose time was over after fewer runs has got almost nowhere.
@@ -89,7 +89,7 @@ impl<'a> Report<'a> {
             let text = untested(doubt);
             let repeated = text.split_once(": ");
             let repeated = repeated.filter(|(_, error)| report.headline.contains(error));
-            report.add_fact("untested", repeated.map_or(&*text, |(what, _)| what));
+            report.add_fact(UNTESTED, repeated.map_or(&*text, |(what, _)| what));
         }
         report
     }
@@ -112,25 +112,6 @@ impl<'a> Report<'a> {
             let topics: Vec<_> = topics.iter().map(Topic::to_string).collect();
             let flag = format!("--accept-untested {}", topics.join(","));
             self.facts.push(Fact::new("to accept", flag));
-        }
-    }
-
-    /// Gives the line of a subject file that declares the symptoms of a test, if it can declare any.
-    pub fn offer_to_declare(&mut self, decision: &Decision) {
-        let (mut open, mut declared) = (SortedSet::new(), SortedSet::new());
-        for doubt in decision.all_doubts() {
-            match doubt {
-                Doubt::Omitted(Omission::Symptom(symptom)) => open.extend(symptom.declaration()),
-                Doubt::Omitted(Omission::Limit(limit)) => declared.extend(limit.declaration()),
-                _ => {}
-            }
-        }
-
-        if !open.is_empty() {
-            open.extend(declared);
-            let names = Vec::from_iter(open.iter().map(|it| it.quoted())).join(", ");
-            let line = format!("begin the subject file with `harmless = [{names}]`");
-            self.facts.push(Fact::new("if normal", line));
         }
     }
 
@@ -186,14 +167,14 @@ impl<'a> Report<'a> {
         }
         if failures.is_empty() && conclusion.answer() == Answer::Valid {
             // What was tested comes before what was not.
-            report.facts.sort_by_key(|fact| fact.label == "untested");
+            report.facts.sort_by_key(|fact| fact.label == UNTESTED);
         }
 
         let mut subjects = conclusion.subjects.iter();
         let skipped = subjects.find_map(|it| it.skipped_faults.as_ref());
         report
             .facts
-            .extend(skipped.map(|faults| Fact::new("skipped", faults)));
+            .extend(skipped.map(|faults| Fact::new(DISABLED, faults)));
 
         let totals = &conclusion.totals;
         let partitions = totals

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tribunal_histories::protocol_events::diagram::LogDiagram;
-use tribunal_histories::protocol_events::{NodeNames, Protocol, ProtocolEvent, RaftEvent};
+use tribunal_histories::protocol_events::{NodeNames, Protocol, ProtocolEvent};
 use tribunal_histories::{Digest, NODES_MAX, NodeId, NodeSet, fingerprint, one_line};
 
 use super::context::{Checked, Context, Origin, Position, Problem};
@@ -217,7 +217,7 @@ impl EventChecker {
             None => {}
         }
         progress.tally.record(event.name(), action.map(|it| it.0));
-        progress.tally.keeps_commands |= matches!(event, ProtocolEvent::Raft(RaftEvent::Append { value, .. }) if !value.is_unknown());
+        progress.tally.keeps_commands |= super::replica::has_command(event);
         if self.has_error {
             return Ok(());
         }

@@ -14,6 +14,8 @@ pub struct ReplicaPosition {
     pub node: NodeId,
     /// False if the node reports only which entries it appends.
     pub is_applied: bool,
+    /// True if it has appended an entry with its command, which a witness does not.
+    pub keeps_commands: bool,
     /// The epoch or 0 of an applied entry, or the term of an appended one; and its index.
     pub entry: (u64, u64),
     /// The time at which the node first reached it.
@@ -29,9 +31,15 @@ type Reached = Option<((u64, u64), u64)>;
 pub(super) struct Replica {
     applied: Reached,
     appended: Reached,
+    keeps_commands: bool,
     repeats: u64,
     /// The voters that it last reported.
     pub(super) voters: Option<NodeSet>,
+}
+
+/// Returns whether an event appends an entry with its command.
+pub(super) fn has_command(event: &ProtocolEvent) -> bool {
+    matches!(event, ProtocolEvent::Raft(RaftEvent::Append { value, .. }) if !value.is_unknown())
 }
 
 impl Replica {
@@ -45,6 +53,8 @@ impl Replica {
         {
             self.voters = Some(*voters);
         }
+
+        self.keeps_commands |= has_command(event);
 
         let Some((position, action)) = action_of(event) else {
             return;
@@ -75,6 +85,7 @@ impl Replica {
             group,
             node,
             is_applied: self.applied.is_some(),
+            keeps_commands: self.keeps_commands,
             entry,
             time,
             repeats: self.repeats,

@@ -104,7 +104,8 @@ redis/one-primary         redis/one-primary.toml
 sqlite                    sqlite/sqlite.toml
 zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local
-zookeeper/membership      zookeeper/membership.toml";
+zookeeper/membership      zookeeper/membership.toml
+zookeeper/synced          zookeeper/zookeeper.toml  reads=synced";
 
 /// For each server or subject: a program or file that it needs, and the Debian packages that provide it, if any.
 const REQUIREMENTS: [(&str, &str, &str); 16] = [
@@ -155,6 +156,16 @@ pub fn names() -> Vec<&'static str> {
 pub fn is_named(name: &str) -> bool {
     let server = name.split('/').next();
     SERVERS.iter().any(|(other, _)| Some(*other) == server)
+}
+
+/// Returns the text of a file, such as `postgres/node.sh`.
+pub(crate) fn file_text(path: &str) -> Option<&'static str> {
+    FILES.get_file(path)?.contents_utf8()
+}
+
+/// Returns the text of a subject's own file.
+pub(crate) fn subject_text(name: &str) -> Option<&'static str> {
+    file_text(subjects().find(|it| it.0 == name)?.1)
 }
 
 /// The systems that have patterns for their logs, but no subject.

@@ -92,7 +92,10 @@ impl Plan {
             // Power failures include kills.
             let covers = |it: &&Family| it.kind == family.kind || it.strikes.contains(&family.name);
             let is_selected = selected.iter().any(covers);
-            if !is_selected && !names.contains(&family.name) {
+            let can_hit = family
+                .explain_no_target(self.settings.exposed_nodes())
+                .is_none();
+            if !is_selected && can_hit && !names.contains(&family.name) {
                 names.push(family.name);
             }
         }
@@ -138,7 +141,9 @@ impl Subject for Plan {
             server_faults: server_faults(),
             disabled_faults: self.disabled_faults(),
             exposed_nodes: Some(self.settings.exposed_nodes()),
-            has_subject_file: self.test.is_none(),
+            file_format: self.test.is_none().then(|| self.settings.format()),
+            harmless: self.settings.tables.harmless.clone(),
+            drawn_faults: self.drawn_faults(),
             omissions: [
                 self.omissions.clone(),
                 self.level_omissions(),

@@ -103,7 +103,8 @@ impl<E: Subject> InVirtualTime<E> {
         let _span = log::enter_run(0);
         if self.fresh_copies.is_some() {
             let recipe = self.recipe(0, &Extras::default())?;
-            let (copy, ending) = examine_fresh_copy(&recipe, &self.fresh_folder(), stop)?;
+            let cache = self.input.cache.as_ref();
+            let (copy, ending) = examine_fresh_copy(&recipe, cache, &self.fresh_folder(), stop)?;
             return Ok(Service::of_copy(copy, ending.as_ref()));
         }
 

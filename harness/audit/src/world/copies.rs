@@ -32,7 +32,7 @@ pub enum Experiment {
 }
 
 /// The result of examining the fresh copy, as a recipe stores it.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum FreshCopy {
     /// It is examined before the run. Worlds before version 7 have none.
@@ -44,7 +44,7 @@ pub(super) enum FreshCopy {
     Examined(Option<Baseline>),
 }
 
-fn read<T: DeserializeOwned>(path: &Path) -> Option<T> {
+pub(super) fn read<T: DeserializeOwned>(path: &Path) -> Option<T> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 

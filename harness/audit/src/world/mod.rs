@@ -5,6 +5,7 @@
 //! judges that file outside the world. Such a run takes a few real seconds for 30 virtual ones. It can be repeated
 //! exactly: the world's [`Recipe`] is kept, and `tribunal replay` uses it.
 
+mod cache;
 mod calendar;
 pub mod child;
 pub mod copies;
@@ -38,8 +39,8 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_engine::judge::RunResult;
 use tribunal_engine::judge::evidence::{ErrorLine, ErrorLines};
+use tribunal_engine::judge::{LIVENESS, RunResult};
 use tribunal_engine::plan::affinity::Affinity;
 use tribunal_engine::plan::choices::SeedChoices;
 use tribunal_engine::plan::declarations::Declarations;
@@ -57,6 +58,7 @@ use tribunal_report::progress::note;
 use tribunal_session::sweep::Programs;
 use tribunal_virtual_time::{BLOCKED, REFUSED_CALLS};
 
+pub use cache::BaselineCache;
 pub use calendar::choose_date;
 use copies::FreshCopy;
 pub use environment::Environment;
@@ -104,6 +106,9 @@ const AFTER_WARM_UP: Duration = Duration::from_millis(20);
 /// The most virtual time that a warm-up can take, apart from waiting for a node to start.
 const WARM_UP_MAX: Duration = Duration::from_secs(300);
 
+/// The most system calls of a run that stalls, and is repeated for the timeline of a report. Most of them only wait.
+const STALL_CALLS_MAX: u64 = 250_000;
+
 /// What all worlds of an audit get, besides their seeds.
 #[derive(Clone, Debug)]
 pub struct AuditInput {
@@ -114,6 +119,7 @@ pub struct AuditInput {
     /// The machine's date, if the audit could have chosen that instead.
     pub today: Option<Date>,
     pub programs: Arc<ProgramWatch>,
+    pub cache: Option<BaselineCache>,
 }
 
 impl AuditInput {
@@ -125,6 +131,7 @@ impl AuditInput {
             date: DEFAULT_DATE,
             today: None,
             programs,
+            cache: None,
         }
     }
 }
@@ -166,7 +173,7 @@ impl<E> Drop for InVirtualTime<E> {
 }
 
 /// How a run differs from the plain run of its seed.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 struct Extras<'a> {
     script: Option<(&'a Script, Attempt)>,
     patience: Option<Duration>,
@@ -356,9 +363,24 @@ impl<E: Subject> InVirtualTime<E> {
     fn fresh_copy(&self, recipe: &Recipe, stop: &dyn Fn() -> bool) -> Result<FreshCopy, String> {
         self.with_fresh_copy(recipe.parameters().to_vec(), |copy| {
             if matches!(copy, FreshCopy::Pending) {
-                (*copy, _) = examine_fresh_copy(recipe, &self.fresh_folder(), stop)?;
+                let cache = self.input.cache.as_ref();
+                (*copy, _) = examine_fresh_copy(recipe, cache, &self.fresh_folder(), stop)?;
             }
             Ok(copy.clone())
+        })
+    }
+
+    /// Returns whether a run was compared with the fresh copy of an earlier audit, and a new copy differs from that.
+    fn had_stale_copy(&self, recipe: &Recipe, stop: &dyn Fn() -> bool) -> Result<bool, String> {
+        let Some(cache) = self.input.cache.as_ref().filter(|_| !stop()) else {
+            return Ok(false);
+        };
+
+        self.with_fresh_copy(recipe.parameters().to_vec(), |copy| {
+            if cache.distrust(recipe) {
+                (*copy, _) = examine_fresh_copy(recipe, None, &self.fresh_folder(), stop)?;
+            }
+            Ok(*copy != recipe.fresh_copy)
         })
     }
 
@@ -458,6 +480,14 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         self.input.programs.add_opened(recipe.opened());
         let mut run = self.input.programs.check(judged?.run);
+        let has_passed = run.outcomes.verdict.answer() == Answer::Valid
+            && run.evidence.symptoms().next().is_none();
+        if !has_passed && self.had_stale_copy(&recipe, stop)? {
+            // A folder that remains does no harm.
+            let _ = fs::remove_dir_all(&folder);
+            return self.run_and_judge(seed, extras, parent, stop);
+        }
+
         (run.outcomes.seed, run.feedback) = (seed, feedback);
         let probed = self.probed.get().filter(|_| needs_limit);
         run.evidence
@@ -562,6 +592,14 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         stop: &dyn Fn() -> bool,
     ) -> Option<tribunal_engine::run::events::Timeline> {
         let folder = self.shown_folder(run.seed);
+        let calls = || Some(Recipe::read(&folder).ok()?.outcome?.calls);
+        if run.violated == LIVENESS && calls() > Some(STALL_CALLS_MAX) {
+            note(
+                "note: this run is slow to repeat, so the report has no timeline; `tribunal logs` makes it",
+            );
+            return None;
+        }
+
         let sources = Some(&self.input.sources);
         let made = timeline_with(&folder, sources, stop);
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {

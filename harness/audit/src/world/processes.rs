@@ -1,5 +1,6 @@
 //! The processes of a run: one for its world, and one that judges its results.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -15,6 +16,7 @@ use tribunal_engine::util::deadline::delayed;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
+use super::cache::BaselineCache;
 use super::copies::{self, Experiment, FreshCopy};
 use super::cpu::ProcessTime;
 use super::outcomes::{self, JudgedRun};
@@ -46,7 +48,7 @@ pub(super) fn run_and_judge(
     stop: &dyn Fn() -> bool,
 ) -> Result<JudgedRun, String> {
     if matches!(recipe.fresh_copy, FreshCopy::Pending) {
-        (recipe.fresh_copy, _) = examine_fresh_copy(recipe, folder, stop)?;
+        (recipe.fresh_copy, _) = examine_fresh_copy(recipe, None, folder, stop)?;
     }
 
     let interference = Interference::watch();
@@ -110,20 +112,37 @@ pub(super) fn run_and_judge(
     Ok(judged)
 }
 
-/// Examines as many fresh copies of a run's system as its baseline needs. Also returns how the world of the last has ended.
+/// Examines as many fresh copies of a run's system as its baseline needs, unless the cache has that. Also returns how the
+/// world of the last has ended.
 pub(super) fn examine_fresh_copy(
     recipe: &Recipe,
+    cache: Option<&BaselineCache>,
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<(FreshCopy, Option<Ending>), String> {
-    let (mut error, mut last) = (None, None);
+    if let Some(baseline) = cache.and_then(|it| it.get(recipe)) {
+        return Ok((FreshCopy::Examined(Some(baseline)), None));
+    }
+
+    let (mut error, mut endings, mut opened) = (None, Vec::new(), BTreeSet::new());
     let baseline = fresh::baseline(|earlier| {
         let result = run_copy(recipe, Experiment::Fresh(earlier.cloned()), folder, stop);
-        let (baseline, ending) = result.map_err(|why| error = Some(why)).ok()?;
-        last = Some(ending);
+        let (baseline, outcome) = result.map_err(|why| error = Some(why)).ok()?;
+        endings.push(outcome.ending);
+        opened.extend(outcome.files);
         baseline
     });
-    error.map_or(Ok((FreshCopy::Examined(baseline), last)), Err)
+    if let Some(why) = error {
+        return Err(why);
+    }
+
+    // A world that ends otherwise may have been slowed down by this machine.
+    if let Some((cache, baseline)) = cache.zip(baseline.clone())
+        && endings.iter().all(|it| *it == COMPLETE)
+    {
+        cache.put(recipe, &opened, baseline);
+    }
+    Ok((FreshCopy::Examined(baseline), endings.pop()))
 }
 
 /// Makes an experiment beside the folder of a run. An error is due to this machine, or to `stop`.
@@ -132,7 +151,7 @@ fn run_copy<T: DeserializeOwned>(
     experiment: Experiment,
     folder: &Path,
     stop: &dyn Fn() -> bool,
-) -> Result<(Option<T>, Ending), String> {
+) -> Result<(Option<T>, Outcome), String> {
     let recipe = recipe.copy(experiment);
     let parent = folder.with_extension("copy");
     let folder = parent.join(recipe.seed.to_string());
@@ -146,9 +165,9 @@ fn run_copy<T: DeserializeOwned>(
     }
 
     interference.check()?;
-    match outcome?.ending {
-        KILLED => Err(killed_from_outside()),
-        ending => Ok((result, ending)),
+    match outcome? {
+        outcome if outcome.ending == KILLED => Err(killed_from_outside()),
+        outcome => Ok((result, outcome)),
     }
 }
 

@@ -28,6 +28,7 @@ use super::{AuditInput, inputs, migration};
 use crate::Sources;
 use crate::config::environment::OWN;
 use crate::date::DEFAULT_DATE;
+use crate::digests::digest_of;
 use crate::platform::folder::open_disk;
 use crate::timeline::JOURNAL;
 
@@ -258,6 +259,28 @@ impl Recipe {
             expected: None,
             ..self.clone()
         }
+    }
+
+    /// Returns a digest of the plan and the settings of a fresh copy. There is none if the copy also depends
+    /// on secrets or images, which a recipe does not hold.
+    pub(super) fn system_digest(&self) -> Option<Digest> {
+        if self.has_images() || !self.secrets().ok()?.is_empty() {
+            return None;
+        }
+
+        // A copy does not depend on the seeds and the limits that the command names.
+        let mut run = self.copy(Experiment::Fresh(None)).run;
+        run.audit.as_object_mut()?.remove("command");
+
+        let place = (
+            &self.program,
+            &self.arguments,
+            &self.directory,
+            &self.processor,
+        );
+        let system = (run, digest_of(&self.program)?, self.sources.digests());
+        let all = serde_json::to_string(&(place, system, self.date, &self.variables));
+        Some(digest(&all.ok()?))
     }
 
     /// Has the fresh copy examined again, because the system is no longer the recorded one.
@@ -531,6 +554,13 @@ impl Recipe {
         secrets::variables_in(&plan).map_err(Failure::usage)
     }
 
+    fn has_images(&self) -> bool {
+        cfg_select! {
+            target_os = "linux" => self.environment().contains_key(crate::platform::image::VARIABLE),
+            _ => false,
+        }
+    }
+
     /// Returns the environment of the run.
     fn environment(&self) -> BTreeMap<String, String> {
         let mut environment = environment();
@@ -578,10 +608,7 @@ impl Recipe {
             .gaps(format!("{}/{GAPS}", self.seed))
             .results(folder.parent().unwrap_or(folder));
         #[cfg(target_os = "linux")]
-        let world = world.containers(
-            self.environment()
-                .contains_key(crate::platform::image::VARIABLE),
-        );
+        let world = world.containers(self.has_images());
         let world = self
             .moved
             .0

@@ -7,7 +7,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::SortedSet;
 
 use crate::conclude::verdict::Status;
-use crate::judge::evidence::{Limit, Omission};
+use crate::judge::evidence::{Limit, Omission, Symptom};
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::judge::omission::kinds::FINAL_OPERATION_FAILED;
 use crate::run::coverage::Topic;
@@ -146,6 +146,14 @@ impl Decision {
     /// Drops doubts that a report should not show. The verdict stays.
     pub fn retain_doubts(&mut self, keeps: impl FnMut(&Doubt) -> bool) {
         self.doubts.retain(keeps);
+    }
+
+    /// Lists the symptoms that prevent a pass.
+    pub fn symptoms(&self) -> impl Iterator<Item = &Symptom> {
+        self.doubts.iter().filter_map(|it| match it {
+            Doubt::Omitted(Omission::Symptom(symptom)) => Some(symptom),
+            _ => None,
+        })
     }
 
     /// Lists the caveats as doubts.

@@ -17,7 +17,8 @@ use doubt::decide;
 pub use doubt::{Caveat, Decision, Doubt, Findings, Pass};
 
 use crate::investigate::regression::Standing;
-use crate::judge::evidence::{Evidence, Omission};
+use crate::judge::advice::Advice;
+use crate::judge::evidence::{Evidence, Omission, Symptom};
 use crate::judge::obligation::{Need, Row, Unmet};
 use crate::judge::{LINEARIZABILITY, violated_by};
 use crate::plan::nemesis::ServerFaults;
@@ -196,6 +197,15 @@ impl Conclusion {
     pub fn has_unexpected_panic(&self) -> bool {
         let has_bugs = self.subjects.iter().any(|subject| !subject.bugs.is_empty());
         !self.totals.panics.is_empty() && !has_bugs
+    }
+
+    /// Returns the setting that declares its symptoms, if the subject has a file for that.
+    pub fn declaration(&self) -> Option<Advice> {
+        let subject = self.subjects.first()?;
+        let names = SortedSet::from_iter(self.decision.symptoms().filter_map(Symptom::declaration));
+
+        let advice = subject.file_format?.advise(&["harmless"], &names);
+        (!names.is_empty()).then(|| advice.keeping(&subject.harmless))
     }
 
     /// Returns the faults that were off, although the user has not left them out.

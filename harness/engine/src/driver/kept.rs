@@ -158,6 +158,9 @@ impl Kept {
     }
 }
 
+/// The number of runs that stands for a sweep which is limited by work.
+const USUAL_RUNS: u64 = 20;
+
 impl Test<'_> {
     /// Returns the limits for the runs near one script, from now on.
     fn allowance(&self) -> Allowance {
@@ -174,7 +177,10 @@ impl Test<'_> {
 
         let scripts = self.kept.entries.iter().filter(|it| it.script.is_some());
         let shares = SHARE * scripts.count().max(1) as u32;
-        let runs = runs.unwrap_or(seeds.end.saturating_sub(seeds.start));
+        let usual = self.options.work.map(|_| USUAL_RUNS);
+        let runs = runs
+            .or(usual)
+            .unwrap_or(seeds.end.saturating_sub(seeds.start));
         Allowance {
             share: usize::try_from(runs / u64::from(shares)).unwrap_or(NEARBY_RUNS),
             deadline: self.options.budget.map(|it| Deadline::in_time(it / shares)),

@@ -3,7 +3,7 @@
 //! For example, a test has one kept failure and seeds 0 to 100:
 //!
 //! 1. The kept failure runs first, and no longer fails (`kept`).
-//! 2. The seeds are swept. Seeds 4 and 17 fail.
+//! 2. The seeds are swept (`stages`). Seeds 4 and 17 fail.
 //! 3. Seed 4 is shrunk (`investigation`). Seed 17 needs the same faults, so it is the same failure (`groups`).
 //! 4. The conclusion is invalid, with one finding.
 //!
@@ -15,12 +15,12 @@ mod investigation;
 mod kept;
 mod listener;
 mod requested;
+mod stages;
 mod subtotal;
 #[cfg(test)]
 mod tests;
 mod unchecked;
 
-use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
@@ -34,14 +34,13 @@ pub use self::listener::{KeptRun, Listener, Phase};
 pub use self::requested::Requested;
 use self::subtotal::Expected;
 pub use self::subtotal::Subtotal;
-use crate::conclude::{Conclusion, Expectations, ledger};
+use crate::conclude::{Conclusion, Expectations};
 use crate::investigate::finding::Finding;
-use crate::investigate::regression::{Excusing, Standing, known_in};
-use crate::plan::lineage::Lineage;
+use crate::investigate::regression::{Excusing, Standing};
 use crate::run::coverage::Topic;
 use crate::search::guide::Searched;
-use crate::search::sweep::{Options, Quota, Sweep, sweep_within};
-use crate::subject::{Subject, erased, groups_failures};
+use crate::search::sweep::{Options, Sweep};
+use crate::subject::{Description, Subject, erased, groups_failures};
 
 /// The settings of a test, apart from its subjects.
 pub struct Test<'a> {
@@ -83,12 +82,15 @@ struct Driver<'a> {
     test: &'a Test<'a>,
     /// The subjects, without their accepted failures.
     subjects: &'a [&'a dyn Subject],
+    described: Vec<Description>,
     listener: &'a mut dyn Listener,
     standings: Vec<Standing>,
     found: Vec<Found>,
     groups: Groups,
     /// The number of runs that a search has not derived from others.
     plain_runs: u64,
+    /// The cost of all runs of the sweep, in system calls.
+    work: u64,
     /// True if the sweep has ended early, because a required operation fails even without faults.
     is_set_up_wrongly: bool,
 }
@@ -110,11 +112,13 @@ impl Test<'_> {
         let driver = Driver {
             test: self,
             subjects: &erased(&excusing),
+            described: excusing.iter().map(Subject::describe).collect(),
             listener,
             standings: Vec::new(),
             found: Vec::new(),
             groups: Groups::default(),
             plain_runs: 0,
+            work: 0,
             is_set_up_wrongly: false,
         };
         driver.run()
@@ -169,48 +173,6 @@ impl Driver<'_> {
             has_swept,
             expected: Expected::of(expected),
         })
-    }
-
-    fn sweep(&mut self, quota: &Quota) -> Sweep {
-        let Test {
-            options,
-            interrupted,
-            accept_untested,
-            ..
-        } = self.test;
-        let is_grouped = Vec::from_iter(self.subjects.iter().copied().map(groups_failures));
-        self.listener.notify(Phase::SweepBegan);
-
-        let swept = sweep_within(
-            self.subjects,
-            options,
-            quota,
-            interrupted,
-            &mut |ended, totals| {
-                let run = ended.run;
-                self.plain_runs += u64::from(Lineage::of(run.seed).root == run.seed);
-                if let Ok(outcomes) = &ended.outcomes {
-                    if is_grouped[run.plan] {
-                        self.groups.add(run, outcomes);
-                    }
-                    for standing in &mut self.standings {
-                        standing.seen += u64::from(known_in(outcomes).any(|id| *id == standing.id));
-                    }
-                }
-                self.listener.run_ended(ended, totals)?;
-
-                self.is_set_up_wrongly = !accept_untested.contains(&Topic::Operations)
-                    && ledger::is_hopeless(self.subjects, totals);
-                if self.is_set_up_wrongly {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
-            },
-        );
-
-        self.listener.notify(Phase::SweepEnded(&swept));
-        swept
     }
 
     /// Investigates one run for each violated property, unless its subject's failures are grouped.

@@ -105,6 +105,15 @@ impl Evidence {
         }));
     }
 
+    /// Lets the symptoms of a run name its seed.
+    pub(crate) fn set_seed(&mut self, seed: u64) {
+        let all = std::mem::take(&mut self.omissions).into_iter();
+        self.omit_all(all.map(|omission| match omission {
+            Omission::Symptom(it) => it.in_run(seed).into(),
+            limit => limit,
+        }));
+    }
+
     /// Adds to the count of an effect. A count of 0 records that the effect was measured.
     pub fn count(&mut self, effect: Effect, count: u64) {
         *self.effects.entry(effect).or_default() += count;

@@ -3,6 +3,7 @@
 //! [`RunResult`] has the run's verdict. A failing run shows an [anomaly]. A passing run leaves [evidence], which counts
 //! towards the [obligations](obligation) of its test.
 
+pub mod advice;
 pub mod anomaly;
 pub mod culprits;
 mod events;

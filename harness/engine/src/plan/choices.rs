@@ -118,6 +118,11 @@ pub struct SeedChoices {
 }
 
 impl SeedChoices {
+    /// Returns the sequential seed that follows this many others.
+    pub(super) fn sequential_seed(earlier: u64) -> u64 {
+        earlier.wrapping_mul(SEQUENTIAL.every) + SEQUENTIAL.first
+    }
+
     pub fn of(seed: u64) -> Self {
         Self {
             is_sequential: SEQUENTIAL.contains(seed),

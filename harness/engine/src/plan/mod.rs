@@ -7,6 +7,7 @@ pub mod ablation;
 pub mod affinity;
 pub mod choices;
 pub mod declarations;
+pub mod focus;
 pub mod generator;
 pub mod lineage;
 pub mod model;

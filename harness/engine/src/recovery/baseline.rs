@@ -84,6 +84,17 @@ impl Baseline {
         !self.has_failing_kind && self.kinds.iter().all(is_served)
     }
 
+    /// Returns whether nothing has failed in the copy that a run would then be excused for.
+    pub fn excuses_nothing(&self) -> bool {
+        let is_reliable = |it: &KindCounts| !it.is_flaky && [0, SAMPLE].contains(&it.successes);
+        let has_survived =
+            |it: &Survival| it.failed.is_empty() && it.failed_after_restart.is_empty();
+
+        self.serves_everything()
+            && self.kinds.iter().all(is_reliable)
+            && self.outages.iter().all(has_survived)
+    }
+
     /// Counts the kinds of operations that work, each once for every node that serves it.
     pub fn services(&self) -> usize {
         self.kinds.iter().map(|it| it.serving.max(1)).sum()

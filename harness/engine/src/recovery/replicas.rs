@@ -9,7 +9,7 @@ use tribunal_checkers::properties::events::{LAG_MAX, ReplicaPosition};
 use tribunal_histories::NodeSet;
 
 use super::probes;
-use super::progress::require;
+use super::progress::{pursue_for, require};
 use super::system::Recoverable;
 use super::work::{Blame, Part, Work};
 use crate::judge::omission::kinds::REPLICA_BEHIND;
@@ -17,6 +17,9 @@ use crate::util::text::shown;
 
 /// The number of rounds in which a log must grow to show that its events are neither buffered nor batched.
 const ADVANCES_MIN: u32 = 3;
+
+/// The longest wait for a replica that stores commands to apply its first one.
+const FIRST_APPLY_US: u64 = 30_000_000;
 
 /// The applied or the stored entries of one group.
 type LogId = (Option<String>, bool);
@@ -41,6 +44,8 @@ pub struct Replicas {
 
 /// Waits until each replica has reached the newest entry. The nodes of each of the `sets` run the same program.
 pub fn examine(system: &mut dyn Recoverable, sets: &[NodeSet], upgraded: NodeSet) {
+    await_first_applies(system);
+
     let record = system.record();
     let (reporting, members) = (record.baseline.reporting, system.members());
     let mut replicas = Replicas::new(
@@ -66,6 +71,26 @@ pub fn examine(system: &mut dyn Recoverable, sets: &[NodeSet], upgraded: NodeSet
             probes::update(system);
         }
         pending
+    });
+}
+
+/// Waits for the replicas that store commands, but unlike a peer have applied none yet. The ledger judges one that never does.
+fn await_first_applies(system: &mut dyn Recoverable) {
+    let (members, limit_us) = (system.members(), FIRST_APPLY_US.min(system.limit_us()));
+    pursue_for(system, limit_us, |system| {
+        let positions = system.replicas();
+        let is_late = |replica: &&ReplicaPosition| {
+            let mut peers = positions.iter().filter(|it| it.group == replica.group);
+            members.contains(replica.node)
+                && replica.keeps_commands
+                && !replica.is_applied
+                && peers.any(|it| it.is_applied)
+        };
+
+        let late = positions.iter().filter(is_late);
+        Vec::from_iter(
+            late.map(|it| Work::new(Part::Replica(None), NodeSet::of(it.node), Blame::Deferred)),
+        )
     });
 }
 

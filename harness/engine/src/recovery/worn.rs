@@ -256,12 +256,12 @@ pub fn resolve(stalls: &mut [Stall], answers: Option<Vec<Answer>>, had_faults: b
                 if matches!(*otherwise, Blame::Gap(_)) {
                     Blame::gap(OPERATION_USED_UP.with(format!(
                         "at the end of a run, `{operation}` was only refused ({error}), which also happens without \
-                         faults: if it must always succeed, declare it with `refusable = false`"
+                         faults: if it must always succeed, set its `refusable` to false"
                     )))
                 } else {
                     Blame::gap(OPERATION_REFUSED.with(format!(
                         "at the end of a run, `{operation}` was only refused ({error}), as after a leak: if it may \
-                         run out, declare it with `refusable = true`"
+                         run out, set its `refusable` to true"
                     )))
                 }
             }

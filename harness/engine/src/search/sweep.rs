@@ -12,12 +12,12 @@
 //!
 //! Only the caller's thread reads a real clock: inside a run, time is simulated.
 
-use std::any::Any;
-use std::collections::BTreeMap;
+mod attempt;
+mod order;
+
 use std::ops::{ControlFlow, Range};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -25,15 +25,15 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Answer;
 use tribunal_histories::SortedMap;
 
+use self::attempt::attempt;
+pub use self::attempt::divergence;
+use self::order::RunOrder;
 use crate::judge::RunResult;
-use crate::judge::evidence::Evidence;
-use crate::plan::choices::SecondRun;
 use crate::plan::stream::Stream;
 use crate::run::feedback::Feedback;
-use crate::search::divergence::Divergence;
 use crate::search::guide::{Guide, Searched, Turn};
+use crate::search::totals::Totals;
 pub use crate::search::totals::{Ended, Run};
-use crate::search::totals::{RepeatedRun, Totals};
 use crate::subject::{Description, Repeat, Sampling, Subject};
 
 /// The options of a sweep.
@@ -47,6 +47,8 @@ pub struct Options {
     pub run_limit: Duration,
     /// After how long no further run begins.
     pub budget: Option<Duration>,
+    /// The [work](Ended::work) after which the [driver](crate::driver) ends the sweep.
+    pub work: Option<u64>,
     /// One in this many seeds runs twice, and both runs must be equal; 0 for none.
     pub twice_every: u64,
     /// Stop after the first run with this answer.
@@ -63,6 +65,7 @@ impl Options {
             jobs: thread::available_parallelism().map_or(1, usize::from),
             run_limit,
             budget: None,
+            work: None,
             twice_every: 0,
             until: None,
             until_violated: None,
@@ -153,9 +156,21 @@ struct SweepState<'a> {
     interrupted: &'a AtomicBool,
     guide: Guide,
     is_search: bool,
-    queue: Mutex<Queue>,
+    began: Instant,
+    /// The number of runs after which this stage ends.
+    runs_max: Option<u64>,
     /// True once no further run may begin.
     closed: AtomicBool,
+    /// True if the budget has kept a run from beginning.
+    is_out_of_time: AtomicBool,
+}
+
+/// A sweep in progress. It runs in stages, between which its totals may decide what comes next.
+pub(crate) struct Sweeper<'a> {
+    shared: SweepState<'a>,
+    /// The number of runs that were taken so far.
+    taken: u64,
+    pub(crate) swept: Sweep,
 }
 
 /// How often the caller's thread looks at the clock, at least.
@@ -198,62 +213,103 @@ pub fn sweep(
     interrupted: &AtomicBool,
     watch: &mut Watch<'_>,
 ) -> Sweep {
-    sweep_within(subjects, options, &Quota::default(), interrupted, watch)
+    let quota = Quota::default();
+    let mut sweeper = Sweeper::new(subjects, options, &quota, interrupted);
+    sweeper.run(None, watch);
+    sweeper.finish()
 }
 
-/// Like [`sweep`], but makes only the runs of a quota.
-pub fn sweep_within(
-    subjects: &[&dyn Subject],
-    options: &Options,
-    quota: &Quota,
-    interrupted: &AtomicBool,
-    watch: &mut Watch<'_>,
-) -> Sweep {
-    let jobs = options.jobs.max(1);
-    let descriptions: Vec<_> = subjects.iter().map(|subject| subject.describe()).collect();
-    let fixed = descriptions.partition_point(|subject| !subject.is_sampled());
-    let is_search = descriptions
-        .iter()
-        .any(|subject| subject.sampling == Sampling::Search);
-    let guide = if is_search {
-        let can_warm = descriptions.iter().map(|it| it.can_warm_up).collect();
-        Guide::branching(subjects[0].corpus(), options.seeds.clone(), can_warm)
-    } else {
-        Guide::new(options.seeds.start, subjects.len() - fixed)
-    };
+impl<'a> Sweeper<'a> {
+    pub(crate) fn new(
+        subjects: &'a [&'a dyn Subject],
+        options: &'a Options,
+        quota: &'a Quota,
+        interrupted: &'a AtomicBool,
+    ) -> Self {
+        let descriptions: Vec<_> = subjects.iter().map(|subject| subject.describe()).collect();
+        let fixed = descriptions.partition_point(|subject| !subject.is_sampled());
+        let is_search = descriptions
+            .iter()
+            .any(|subject| subject.sampling == Sampling::Search);
+        let guide = if is_search {
+            let can_warm = descriptions.iter().map(|it| it.can_warm_up).collect();
+            Guide::branching(subjects[0].corpus(), options.seeds.clone(), can_warm)
+        } else {
+            Guide::new(options.seeds.start, subjects.len() - fixed)
+        };
 
-    let (order, permits) = RunOrder::with_lead(LEAD_PER_JOB * jobs);
-    let shared = &SweepState {
-        subjects,
-        descriptions,
-        fixed,
-        runs_per_seed: runs_per_seed(subjects) as u64,
-        options,
-        quota,
-        interrupted,
-        guide,
-        is_search,
-        queue: Mutex::new(Queue { begun: 0, permits }),
-        closed: AtomicBool::new(false),
-    };
-
-    thread::scope(|scope| {
-        // The channel is short. If `watch` is slow, for example because it shrinks a failure, the workers wait instead
-        // of piling up histories.
-        let (sender, receiver) = sync_channel(4 * jobs);
-        for _ in 0..jobs {
-            let sender = sender.clone();
-            thread::Builder::new()
-                .name(WORKER.to_owned())
-                .stack_size(STACK_BYTES)
-                .spawn_scoped(scope, move || work(shared, &sender))
-                .expect("the operating system has a thread for us");
+        Self {
+            shared: SweepState {
+                subjects,
+                descriptions,
+                fixed,
+                runs_per_seed: runs_per_seed(subjects) as u64,
+                options,
+                quota,
+                interrupted,
+                guide,
+                is_search,
+                began: now(),
+                runs_max: None,
+                closed: AtomicBool::new(false),
+                is_out_of_time: AtomicBool::new(false),
+            },
+            taken: 0,
+            swept: Sweep {
+                totals: Totals::default(),
+                failures: SortedMap::new(),
+                finish: Finish::Complete,
+                elapsed: Duration::ZERO,
+                searched: None,
+            },
         }
+    }
 
-        // The receiver ends when the last worker has dropped its sender.
-        drop(sender);
-        collect(shared, receiver, order, watch)
-    })
+    /// Runs a stage, which ends once the whole sweep has `runs_max` runs. Does nothing unless the last stage was complete.
+    pub(crate) fn run(&mut self, runs_max: Option<u64>, watch: &mut Watch<'_>) {
+        if self.swept.finish != Finish::Complete {
+            return;
+        }
+        (self.shared.runs_max, self.shared.closed) = (runs_max, AtomicBool::new(false));
+
+        let (shared, swept) = (&self.shared, &mut self.swept);
+        let (jobs, begun) = (shared.options.jobs.max(1), self.taken);
+        let (order, permits) = RunOrder::with_lead(LEAD_PER_JOB * jobs, begun);
+        let queue = &Mutex::new(Queue { begun, permits });
+
+        self.taken = thread::scope(|scope| {
+            // The channel is short. If `watch` is slow, for example because it shrinks a failure, the workers wait instead
+            // of piling up histories.
+            let (sender, receiver) = sync_channel(4 * jobs);
+            for _ in 0..jobs {
+                let sender = sender.clone();
+                thread::Builder::new()
+                    .name(WORKER.to_owned())
+                    .stack_size(STACK_BYTES)
+                    .spawn_scoped(scope, move || work(shared, queue, &sender))
+                    .expect("the operating system has a thread for us");
+            }
+
+            // The receiver ends when the last worker has dropped its sender.
+            drop(sender);
+            collect(shared, receiver, order, swept, watch)
+        });
+        shared.guide.forget_from(self.taken);
+    }
+
+    /// Adds one run to a search, as a stage of its own.
+    pub(crate) fn insert(&mut self, run: Run, watch: &mut Watch<'_>) {
+        self.shared.guide.choose_next(run);
+        self.run(Some(self.taken + 1), watch);
+    }
+
+    pub(crate) fn finish(self) -> Sweep {
+        Sweep {
+            elapsed: self.shared.began.elapsed(),
+            searched: self.shared.guide.searched(),
+            ..self.swept
+        }
+    }
 }
 
 /// The check that a run has tested the same programs as the earlier ones. A sweep ends when it is unknown.
@@ -275,13 +331,25 @@ impl SweepState<'_> {
     }
 
     /// Returns the next run to begin, if there is one, with its number, and its turn if the guide has chosen it.
-    fn next_run(&self) -> Option<(u64, Run, Option<Turn>)> {
+    fn next_run(&self, queue: &Mutex<Queue>) -> Option<(u64, Run, Option<Turn>)> {
         // The lock is held while the guide chooses, so that its turns have the order of the numbers.
-        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.permits.recv().ok()?;
 
         let number = queue.begun;
         let (run, turn) = self.choose(number)?;
+
+        // The guide may have waited for other runs, so the clock is read last. An audit may have made its first run already.
+        let budget = self.options.budget.filter(|_| number > 0);
+        if budget.is_some_and(|it| self.began.elapsed() >= it) {
+            self.is_out_of_time.store(true, Ordering::Relaxed);
+            self.closed.store(true, Ordering::Relaxed);
+            if let Some(turn) = turn {
+                self.guide.finish(turn, Feedback::default(), 0);
+            }
+            return None;
+        }
+
         queue.begun += 1;
         Some((number, run, turn))
     }
@@ -297,7 +365,7 @@ impl SweepState<'_> {
         if self.interrupted.load(Ordering::Relaxed) && !may_exist {
             return None;
         }
-        if self.quota.runs.is_some_and(|runs| begun >= runs) {
+        if self.runs_max.is_some_and(|runs| begun >= runs) {
             return None;
         }
         if self.is_search {
@@ -334,8 +402,8 @@ impl SweepState<'_> {
 }
 
 /// Runs one seed after another.
-fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
-    while let Some((number, run, turn)) = shared.next_run() {
+fn work(shared: &SweepState<'_>, queue: &Mutex<Queue>, sender: &SyncSender<Message>) {
+    while let Some((number, run, turn)) = shared.next_run(queue) {
         // If nobody listens any more, the run ends at once. It cannot be left out, because others may wait for its turn.
         let overdue = Arc::new(AtomicBool::new(false));
         if sender.send(Message::Began(overdue.clone())).is_err() {
@@ -360,74 +428,6 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
     }
 }
 
-/// Runs a seed, and repeats it if it is one of those that run twice.
-fn attempt(
-    subject: &dyn Subject,
-    run: Run,
-    twice_every: u64,
-    stop: &dyn Fn() -> bool,
-) -> (Ended, Feedback) {
-    let once = |subject: &dyn Subject| {
-        catch_unwind(AssertUnwindSafe(|| subject.observe(run.seed, stop)))
-            .map_err(|payload| panic_message(&*payload))
-    };
-
-    let (outcomes, evidence, feedback) = match once(subject) {
-        Ok(run) => (Ok(run.outcomes), run.evidence, run.feedback),
-        Err(message) => (Err(message), Evidence::default(), Feedback::default()),
-    };
-    let runtime = second_run(subject, run.seed, twice_every);
-    let repeated = outcomes
-        .as_ref()
-        .ok()
-        .zip(runtime)
-        .and_then(|(first, runtime)| {
-            let other = other_runtime(subject, runtime);
-            let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|second| {
-                let second = second.outcomes;
-                (second.digest, &second.violated) == (first.digest, &first.violated)
-            });
-            let on_other_runtime = other.is_some();
-            // If the second run was stopped, a difference means nothing.
-            (same || !stop()).then_some(RepeatedRun {
-                on_other_runtime,
-                same,
-            })
-        });
-
-    let ended = Ended {
-        run,
-        outcomes: outcomes.map(Box::new),
-        evidence,
-        repeated,
-    };
-    (ended, feedback)
-}
-
-/// Returns where a seed runs a second time, if it does.
-fn second_run(subject: &dyn Subject, seed: u64, twice_every: u64) -> Option<SecondRun> {
-    SecondRun::of(seed, twice_every).filter(|_| subject.repeat().is_possible())
-}
-
-/// Returns the subject for a second run, if that uses the other runtime.
-fn other_runtime(subject: &dyn Subject, second: SecondRun) -> Option<Box<dyn Subject + '_>> {
-    (second == SecondRun::OtherRuntime)
-        .then(|| subject.on_other_runtime())
-        .flatten()
-}
-
-/// Runs a seed twice, as the sweep did, and finds the first difference.
-pub fn divergence(subject: &dyn Subject, seed: u64, twice_every: u64) -> Divergence {
-    let other = second_run(subject, seed, twice_every).and_then(|it| other_runtime(subject, it));
-    Divergence::of(subject, other.as_deref().unwrap_or(subject), seed)
-}
-
-fn panic_message(payload: &(dyn Any + Send)) -> String {
-    let text = payload.downcast_ref::<&str>().copied();
-    let text = text.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-    text.unwrap_or("no message").to_owned()
-}
-
 #[expect(
     clippy::disallowed_methods,
     reason = "the watchdog, the budget and the rate are about real time; this thread simulates nothing"
@@ -436,19 +436,16 @@ fn now() -> Instant {
     Instant::now()
 }
 
-/// Adds up the finished runs, and stops those that take too long.
+/// Adds up the finished runs, and stops those that take too long. Returns the number of runs that were taken so far.
 fn collect(
     shared: &SweepState<'_>,
     receiver: Receiver<Message>,
     mut order: RunOrder,
+    swept: &mut Sweep,
     watch: &mut Watch<'_>,
-) -> Sweep {
-    let Options {
-        run_limit, budget, ..
-    } = *shared.options;
-    let start = now();
-    let mut totals = Totals::default();
-    let mut failures = SortedMap::new();
+) -> u64 {
+    let (totals, failures) = (&mut swept.totals, &mut swept.failures);
+    let run_limit = shared.options.run_limit;
     let mut finish = Finish::Complete;
     let mut running: Vec<(Instant, Arc<AtomicBool>)> = Vec::new();
 
@@ -472,7 +469,7 @@ fn collect(
             }
 
             totals.record(&shared.descriptions[ended.run.plan], &ended);
-            if watch(&ended, &totals).is_break() || shared.ends_with(&ended) {
+            if watch(&ended, totals).is_break() || shared.ends_with(&ended) {
                 finish = Finish::Found;
                 shared.closed.store(true, Ordering::Relaxed);
                 order.close();
@@ -493,10 +490,6 @@ fn collect(
                 Ordering::Relaxed,
             );
         }
-        if finish == Finish::Complete && budget.is_some_and(|budget| start.elapsed() > budget) {
-            finish = Finish::Budget;
-            shared.closed.store(true, Ordering::Relaxed);
-        }
     }
 
     // A guide may choose a seed twice, and the files of a failure must stay.
@@ -505,61 +498,12 @@ fn collect(
         shared.subjects[run.plan].remove_files(run.seed);
     }
 
-    if shared.interrupted.load(Ordering::Relaxed) {
-        finish = Finish::Interrupted;
-    }
-    Sweep {
-        totals,
-        failures,
-        finish,
-        elapsed: start.elapsed(),
-        searched: shared.guide.searched(order.taken),
-    }
-}
-
-/// Puts the finished runs into the order in which they began.
-struct RunOrder {
-    waiting: BTreeMap<u64, Ended>,
-    taken: u64,
-    /// Lets another run begin for each run that is taken. `None` once no more are taken.
-    permits: Option<Sender<()>>,
-}
-
-impl RunOrder {
-    /// Returns an order that lets at most `lead` runs begin before one is taken, and the permits for them.
-    fn with_lead(lead: usize) -> (Self, Receiver<()>) {
-        let (sender, permits) = channel();
-        let order = Self {
-            waiting: BTreeMap::new(),
-            taken: 0,
-            permits: Some(sender),
-        };
-        (0..lead).for_each(|_| order.permit());
-        (order, permits)
-    }
-
-    fn permit(&self) {
-        if let Some(permits) = &self.permits {
-            // The queue outlives the order.
-            let _ = permits.send(());
-        }
-    }
-
-    fn add(&mut self, number: u64, ended: Ended) {
-        self.waiting.insert(number, ended);
-    }
-
-    fn next(&mut self) -> Option<Ended> {
-        let ended = self.waiting.remove(&self.taken)?;
-        self.taken += 1;
-        self.permit();
-        Some(ended)
-    }
-
-    /// Releases the workers that wait for a permit.
-    fn close(&mut self) {
-        self.permits = None;
-    }
+    swept.finish = match finish {
+        _ if shared.interrupted.load(Ordering::Relaxed) => Finish::Interrupted,
+        Finish::Complete if shared.is_out_of_time.load(Ordering::Relaxed) => Finish::Budget,
+        finish => finish,
+    };
+    order.taken
 }
 
 /// Returns whether the user's interrupt cut this run short, so that it does not count. A run in real time does count,

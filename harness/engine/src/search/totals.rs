@@ -9,7 +9,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 use crate::judge::evidence::Evidence;
 use crate::judge::{Operations, RunResult, broken_isolation};
 use crate::plan::nemesis::recorded::is_end_name;
-use crate::run::coverage::Coverage;
+use crate::run::coverage::{Coverage, Topic};
 use crate::subject::{Description, Observed};
 
 /// The names of a workload and of one of its probes.
@@ -32,9 +32,25 @@ pub struct Ended {
     /// Its outcomes, or the message of its panic.
     pub outcomes: Result<Box<RunResult>, String>,
     /// What its faults did, and what it left out.
-    pub(crate) evidence: Evidence,
+    pub evidence: Evidence,
+    /// Its cost in system calls, if it had real programs. That is the same on every machine.
+    pub work: u64,
     /// The comparison with a second run, if there was one.
     pub(crate) repeated: Option<RepeatedRun>,
+}
+
+impl Ended {
+    /// Returns the answer of the run. One with a symptom is unknown, unless the user accepts its topic.
+    pub fn answer(&self, accepted: &[Topic]) -> Answer {
+        let mut symptoms = self.evidence.symptoms();
+        let has_symptom = symptoms.any(|it| it.as_accepted(accepted).is_none());
+
+        match self.outcomes.as_ref().map(|it| it.verdict.answer()) {
+            Ok(Answer::Invalid) => Answer::Invalid,
+            Ok(Answer::Valid) if !has_symptom => Answer::Valid,
+            _ => Answer::Unknown,
+        }
+    }
 }
 
 /// Compares a run with a second run of the same seed.
@@ -140,6 +156,7 @@ impl Totals {
             },
             outcomes: Ok(Box::new(run.outcomes)),
             evidence: run.evidence,
+            work: run.feedback.work,
             repeated: None,
         };
         let mut totals = Self::default();

@@ -27,13 +27,13 @@ pub use self::disabled::DisabledFaults;
 pub use self::scripted::{Attempt, Scripted};
 pub use self::setup::Setup;
 use crate::judge::RunResult;
-use crate::judge::evidence::{Evidence, Limit};
+use crate::judge::advice::FileFormat;
+use crate::judge::evidence::{Evidence, Harmless, Limit};
 use crate::judge::level::Promise;
 use crate::judge::obligation::{Need, Obligation};
 use crate::plan::affinity::Affinity;
 use crate::plan::declarations::Declarations;
-use crate::plan::nemesis::Fault;
-use crate::plan::nemesis::ServerFaults;
+use crate::plan::nemesis::{Family, Fault, ServerFaults};
 use crate::plan::script::Script;
 use crate::plan::workload;
 use crate::run::coverage::Demands;
@@ -187,6 +187,8 @@ pub struct Description {
     pub declarations: Declarations,
     /// True if faults were requested.
     pub has_faults: bool,
+    /// The families from which its seeds draw, if a seed can [choose among them](crate::plan::focus).
+    pub drawn_faults: Vec<&'static Family>,
     /// The number of nodes that faults may hit, if it is known.
     pub exposed_nodes: Option<usize>,
     /// The requested faults that are skipped because the system does not claim to survive them.
@@ -197,8 +199,10 @@ pub struct Description {
     pub disabled_faults: Option<DisabledFaults>,
     /// What all runs leave out.
     pub omissions: Vec<Limit>,
-    /// True if it has a file that can declare symptoms.
-    pub has_subject_file: bool,
+    /// The format of its subject file, if it has one.
+    pub file_format: Option<FileFormat>,
+    /// The symptoms that this file declares.
+    pub harmless: Vec<Harmless>,
     /// Which seeds run this subject, if a sweep has several.
     pub sampling: Sampling,
     /// The flags that select this subject, if only some seeds run it: `("nodes", "3")`. A switch has an empty value.
@@ -246,12 +250,14 @@ impl Description {
             declarations: Declarations::built_in(demands.workload),
             demands,
             has_faults: true,
+            drawn_faults: Vec::new(),
             exposed_nodes: None,
             skipped_faults: None,
             server_faults: ServerFaults::default(),
             disabled_faults: None,
             omissions: Vec::new(),
-            has_subject_file: false,
+            file_format: None,
+            harmless: Vec::new(),
             sampling: Sampling::Always,
             flags: Vec::new(),
             bugs: Vec::new(),

@@ -16,7 +16,7 @@ COMMANDS = {"read": "get", "write": "set", "delete": "rm"}
 
 def carry_out(f: str, key: object, value: object) -> int | None:
     if f not in COMMANDS:
-        raise DidNotHappen("not supported")
+        raise DidNotHappen("unsupported")
     if cluster.state != "connected":
         cluster.connect()
 

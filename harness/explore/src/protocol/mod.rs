@@ -17,7 +17,7 @@ use tribunal_protocols::registry::Protocol;
 use tribunal_report::claim::Claim;
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explain::labelled;
-use tribunal_report::{Fact, NEXT, Report};
+use tribunal_report::{DISABLED, Fact, NEXT, Report};
 use tribunal_session::{Invocation, interrupt};
 use tribunal_simulator::claim::Subject;
 use tribunal_simulator::explore::deep::DeepSearch;
@@ -221,9 +221,9 @@ fn describe<'a>(
     };
     match enabled.len() {
         _ if disabled.is_empty() => {}
-        0 => report.add_fact("disabled", "all properties of the protocol"),
-        count if count >= disabled.len() => report.add_fact("disabled", names(&disabled)),
-        _ => report.add_fact("disabled", format!("all but {}", names(&enabled))),
+        0 => report.add_fact(DISABLED, "all properties of the protocol"),
+        count if count >= disabled.len() => report.add_fact(DISABLED, names(&disabled)),
+        _ => report.add_fact(DISABLED, format!("all but {}", names(&enabled))),
     }
 
     let mut missed = protocol.probes.to_vec();

@@ -28,9 +28,6 @@ use crate::{Config, Edition, Latency, Members, PROTOCOL, Plan, WorldSetup};
 
 pub use self::options::Options;
 
-/// Unless the user says how many runs to make, as many are made as fit into this time.
-const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
-
 /// In real time, how long clients continue in all runs together, unless the user says otherwise. A single run gets half
 /// of it.
 const REAL_TIME: Duration = Duration::from_secs(50);
@@ -77,6 +74,7 @@ impl Options {
 
     /// Runs the audit, and reports it.
     pub fn run(mut self, invocation: &Invocation) -> anyhow::Result<Exit> {
+        self.verdict.skip_shrinking_if_expected();
         self.load.accepts_stale_reads = Regressions::accept_any(
             &self.verdict,
             Path::new(""),
@@ -298,18 +296,23 @@ impl Options {
         Ok(self.run_timeout + self.time_limit(clock)?)
     }
 
-    /// Returns the options of the sweep. Unless the user limits it, it makes as many runs as there is time for.
+    /// Returns the options of the sweep. Unless the user limits it, it does the usual amount of work.
     fn sweep(&self, clock: &Clock) -> Result<sweep::Options, Failure> {
         let is_real = clock.is_real();
         let is_usual = self.seeds.is_usual() && self.test_count.is_none() && !is_real;
         let limit = clock.wall_timeout(self.limit(clock)?);
         let (default_count, verdict) = (self.default_seeds(clock), &self.verdict);
+        let options = if is_usual {
+            self.seeds.usual_sweep(default_count, limit, verdict)
+        } else {
+            self.seeds.sweep(default_count, limit, verdict)?
+        };
+
         Ok(sweep::Options {
             jobs: audit_jobs(self.jobs.or(is_real.then_some(1))),
-            budget: self.seeds.budget.or(is_usual.then_some(DEFAULT_BUDGET)),
             twice_every: self.check_determinism,
             until_violated: Some(PROTOCOL),
-            ..self.seeds.sweep(default_count, limit, verdict)?
+            ..options
         })
     }
 

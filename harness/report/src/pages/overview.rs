@@ -4,11 +4,13 @@ use maud::{Html, html};
 
 use super::page::{labelled, to_copy};
 use crate::hints;
-use crate::report::{Fact, NEXT, Report};
+use crate::report::{Fact, NEXT, Report, UNTESTED};
 
 /// Returns whether the overview has a statistic: a limit for which the terminal has no shorter line.
 pub(super) fn shows(report: &Report<'_>, statistic: &Fact) -> bool {
-    statistic.is_limit() && report.facts.iter().all(|it| it.label != statistic.label)
+    let is_shortened =
+        statistic.label == UNTESTED && report.facts.iter().any(|it| it.label == UNTESTED);
+    statistic.is_limit() && !is_shortened
 }
 
 pub(super) fn part(report: &Report<'_>) -> Html {
@@ -47,7 +49,7 @@ mod tests {
     use tribunal_engine::conclude::Findings;
 
     use super::*;
-    use crate::report::{NEVER_SEEN, NOT_TRIED};
+    use crate::report::NOT_TRIED;
 
     #[test]
     fn a_pass_has_its_command_its_limits_and_its_next_step_in_that_order() {
@@ -56,7 +58,7 @@ mod tests {
         report.add_link(NEXT, "--seeds 2..20");
         report.add_fact(NOT_TRIED, "pauses");
         report.add_fact("covered", "9 operations");
-        report.statistics.push(Fact::new(NEVER_SEEN, "a snapshot"));
+        report.statistics.push(Fact::new(NOT_TRIED, "a snapshot"));
 
         let page = part(&report).into_string();
 

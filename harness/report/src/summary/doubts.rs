@@ -32,7 +32,10 @@ pub fn reason(doubt: &Doubt) -> String {
         Doubt::Panicked { message, runs } => with_runs(&format!("panicked: {message}"), runs),
         Doubt::Nondeterministic(runs) => with_runs("two runs of the same seed differ", runs),
         Doubt::Unmet(unmet) => unmet::sentence(unmet),
-        Doubt::Omitted(omission) => omission.text.clone(),
+        Doubt::Omitted(omission) => match omission.seed {
+            Some(seed) => after_first_line(&omission.text, &format!("seed {seed}")),
+            None => omission.text.clone(),
+        },
         Doubt::Incomplete(why) => why.clone(),
     }
 }
@@ -55,8 +58,12 @@ fn with_runs(text: &str, runs: &SortedSet<Run>) -> String {
         1 => format!("seed {seed}"),
         many => format!("{} runs, first: seed {seed}", grouped(many as u64)),
     };
+    after_first_line(text, &runs)
+}
+
+fn after_first_line(text: &str, remark: &str) -> String {
     let (first, rest) = text.split_at(text.find('\n').unwrap_or(text.len()));
-    format!("{first} ({runs}){rest}")
+    format!("{first} ({remark}){rest}")
 }
 
 #[cfg(test)]

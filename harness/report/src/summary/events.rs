@@ -4,16 +4,14 @@ use tribunal_checkers::properties::events::{EventCoverage, Rule};
 use tribunal_engine::util::quantity::{counted, grouped};
 
 use super::{NAMED_MAX, some_of};
-use crate::report::{Fact, Report};
-
-const UNCHECKED: &str = "unchecked";
+use crate::report::{Fact, Report, UNTESTED};
 
 impl Report<'_> {
     /// Adds the [`facts`] about events. A long list of unchecked properties becomes a statistic, and leaves one line.
     pub fn add_events(&mut self, coverage: &EventCoverage) {
         for fact in facts(coverage) {
-            if fact.label == UNCHECKED && fact.text.lines().count() > NAMED_MAX {
-                self.add_fact(UNCHECKED, unchecked_in_brief(coverage));
+            if fact.label == UNTESTED && fact.text.lines().count() > NAMED_MAX {
+                self.add_fact(UNTESTED, unchecked_in_brief(coverage));
                 self.statistics.push(fact);
             } else {
                 self.facts.push(fact);
@@ -94,7 +92,7 @@ pub fn facts(coverage: &EventCoverage) -> Vec<Fact> {
     let mut facts = vec![
         Fact::new("events", events),
         Fact::new("checked", Vec::from_iter(checked).join(", ")),
-        Fact::new(UNCHECKED, Vec::from_iter(unchecked).join("\n")),
+        Fact::new(UNTESTED, Vec::from_iter(unchecked).join("\n")),
     ];
     facts.retain(|fact| !fact.text.is_empty());
     facts

@@ -17,7 +17,7 @@ use tribunal_engine::subject::DisabledFaults;
 use tribunal_engine::util::quantity::counted;
 
 use super::{NAMED_MAX, never_seen, some_of};
-use crate::report::{Fact, NOT_TRIED, Report};
+use crate::report::{DISABLED, Fact, NOT_TRIED, Report};
 
 /// The nouns for the faults that the engine defines, by the name of a family or of the faults in a history.
 const NOUNS: [(&str, &str); 19] = [
@@ -104,7 +104,7 @@ impl Report<'_> {
                 .map(|name| noun(name, self.server_faults) + "s"),
         );
         let text = format!("{}; {}", some_of(&nouns), disabled.remedy);
-        self.add_fact("disabled", text);
+        self.add_fact(DISABLED, text);
         self.disabled_faults.clone_from(&disabled.names);
 
         if nouns.len() > NAMED_MAX {

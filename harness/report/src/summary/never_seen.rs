@@ -1,12 +1,12 @@
 //! The faults and situations that the runs could have had, but that none of them had.
 
 use tribunal_engine::conclude::{Conclusion, Doubt};
-use tribunal_engine::judge::obligation::Obligation;
+use tribunal_engine::judge::obligation::{Cause, Obligation};
 use tribunal_histories::SortedSet;
 
 use super::faults::noun;
 use super::some_of;
-use crate::report::{Fact, NEVER_SEEN};
+use crate::report::{Fact, NOT_TRIED};
 
 /// Lists the nouns of the faults that were allowed, but never injected.
 pub(crate) fn faults(conclusion: &Conclusion) -> SortedSet<String> {
@@ -15,6 +15,8 @@ pub(crate) fn faults(conclusion: &Conclusion) -> SortedSet<String> {
     let kinds = kinds.filter(|kind| !injected.contains_key(*kind));
 
     let families = conclusion.untested.iter().filter_map(|doubt| match doubt {
+        // Another line explains these, and more seeds would not help.
+        Doubt::Unmet(unmet) if unmet.cause == Cause::StopsTimedOut => None,
         Doubt::Unmet(unmet) if matches!(unmet.obligation(), Obligation::Fault { .. }) => {
             Some(noun(&super::unmet::names(unmet), conclusion.server_faults))
         }
@@ -43,5 +45,5 @@ pub(crate) fn situations(conclusion: &Conclusion) -> SortedSet<&'static str> {
 /// Names the first of the situations.
 pub(super) fn fact(conclusion: &Conclusion) -> Option<Fact> {
     let quoted = Vec::from_iter(situations(conclusion).iter().map(|it| format!("“{it}”")));
-    (!quoted.is_empty()).then(|| Fact::new(NEVER_SEEN, some_of(&quoted)))
+    (!quoted.is_empty()).then(|| Fact::new(NOT_TRIED, some_of(&quoted)))
 }

@@ -5,7 +5,7 @@ use tribunal_engine::investigate::regression::{Standing, State};
 use tribunal_engine::util::quantity::counted;
 
 use crate::explain::violation_label;
-use crate::report::{Fact, NEXT, NOT_TRIED, Report};
+use crate::report::{Fact, NEXT, NOT_TRIED, Report, UNTESTED};
 
 impl Report<'_> {
     /// Lists the failures of a regression file. A pass says in its headline if it rests on accepted ones.
@@ -25,7 +25,7 @@ impl Report<'_> {
     /// Removes the facts about a sweep that was skipped, because only kept failures were to run or one of them fails.
     pub fn without_sweep(&mut self, standings: &[Standing]) {
         self.facts
-            .retain(|fact| ["also", "untested", "to accept"].contains(&fact.label));
+            .retain(|fact| ["also", UNTESTED, "to accept"].contains(&fact.label));
         self.statistics.clear();
         self.tested.clear();
         if self.failures.is_empty() {

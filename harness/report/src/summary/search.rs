@@ -77,13 +77,9 @@ impl Report<'_> {
                 .into_iter()
                 .map(|it| describe(it, self.server_faults)),
         );
-        let kinds = self.facts.extract_if(.., |it| it.label == NOT_TRIED).last();
-        let lines = [
-            kinds.map(|it| it.text),
-            untried_faults(faults, &untried),
-            snapshot,
-        ];
-        let lines = Vec::from_iter(lines.into_iter().flatten());
+        let kinds = self.facts.extract_if(.., |it| it.label == NOT_TRIED);
+        let mut lines = Vec::from_iter(kinds.map(|it| it.text));
+        lines.extend(untried_faults(faults, &untried).into_iter().chain(snapshot));
         if !lines.is_empty() {
             // Hints come after the limits.
             let limits = self.facts.iter().take_while(|it| !hints::is_hint(it));
@@ -131,7 +127,7 @@ fn untried_snapshot(searched: &Searched, conclusion: &Conclusion) -> Option<Stri
         (has_replicas && !has_new_files).then_some("no node created files")
     }?;
     Some(format!(
-        "the installation of a snapshot: {sign}; if the server has snapshots, take one every 10 entries"
+        "the installation of a snapshot: {sign}; if the server has snapshots, list several intervals in a parameter"
     ))
 }
 

@@ -9,7 +9,7 @@ use tribunal_engine::util::quantity::{counted, grouped};
 use super::faults::noun;
 use super::{NAMED_MAX, events, never_seen, some_of, untested};
 use crate::explain::{labelled, violation_label};
-use crate::report::{Fact, Tested};
+use crate::report::{Fact, Tested, UNTESTED};
 
 /// Returns the counts of what was tested. Empty tables are left out.
 pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
@@ -166,7 +166,7 @@ pub(super) fn unchecked(conclusion: &Conclusion) -> Option<Fact> {
     let names = Vec::from_iter(idle.map(|info| info.name.to_owned()));
 
     let text = format!("no run exercised {}", some_of(&names));
-    (!names.is_empty()).then(|| Fact::new("not checked", text))
+    (!names.is_empty()).then(|| Fact::new(UNTESTED, text))
 }
 
 fn named<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> Vec<(String, u64)> {
@@ -199,7 +199,7 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
         ("properties", in_line(properties(conclusion, |_| true))),
         ("example", example(totals)),
         ("determinism", determinism(conclusion)),
-        ("untested", Vec::from_iter(missing.map(untested)).join("; ")),
+        (UNTESTED, Vec::from_iter(missing.map(untested)).join("; ")),
         ("messages", messages(totals)),
         ("speed", speed(conclusion)),
     ];

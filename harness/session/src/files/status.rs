@@ -17,6 +17,7 @@ impl StatusFile {
     pub fn begin(folder: &Path, what: &str, runs: Option<u64>, options: &Options) -> Self {
         let end = match (runs, options.budget.as_ref().map(Duration::as_secs)) {
             (Some(runs), _) => format!("runs planned: {runs}"),
+            _ if options.work.is_some() => "the usual amount of work".to_owned(),
             (None, Some(seconds)) => format!("budget: {seconds} s"),
             (None, None) => "until it is stopped".to_owned(),
         };

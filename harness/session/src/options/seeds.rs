@@ -15,6 +15,12 @@ use super::verdict::ReportOptions;
 
 const LISTED_MAX: u64 = 100_000;
 
+/// The work of an audit without a limit, in system calls. That takes about a minute on one processor.
+const USUAL_WORK: u64 = 750_000;
+
+/// The time after which such an audit begins no further run, even if its work is not done.
+const USUAL_TIME_MAX: Duration = Duration::from_mins(10);
+
 // The seeds of a sweep.
 #[derive(Clone, Debug, Default, clap::Args, serde::Serialize, serde::Deserialize)]
 #[command(next_help_heading = LIMITS)]
@@ -25,10 +31,9 @@ pub struct SeedOptions {
 
     /// Run these seeds: 4,6 or 0..100 (end excluded), 100..+50, or 0.. with --runs or --budget
     ///
-    /// By default, a simulation makes about 200 runs. An audit of a server in virtual time searches for a minute, or
-    /// runs seed 0 if --time-limit is given without --runs or --budget. A Maelstrom program runs seeds 0..20 for at
-    /// most 30 seconds in virtual time.
-    /// In real time, only seed 0 runs.
+    /// By default, a simulation makes about 200 runs. An audit of a server in virtual time does a fixed amount of work,
+    /// about a CPU-minute, which A.. begins at another seed; if --time-limit is given alone, it runs seed 0. A Maelstrom
+    /// program runs seeds 0..20 within the same amount. In real time, only seed 0 runs.
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = list_or_range, conflicts_with = "seed")]
     seeds: Option<(Range<u64>, Vec<u64>)>,
 
@@ -98,6 +103,32 @@ impl SeedOptions {
         self.seed.is_none() && self.seeds.is_none() && self.budget.is_none() && self.runs.is_none()
     }
 
+    /// Returns whether the user has at most said where to begin.
+    pub fn has_no_limit(&self) -> bool {
+        !self.names_seeds() && self.budget.is_none() && self.runs.is_none()
+    }
+
+    /// Returns the first seed.
+    pub fn first(&self) -> u64 {
+        let of_range = self.seeds.as_ref().map(|it| it.0.start);
+        self.seed.or(of_range).unwrap_or(0)
+    }
+
+    /// Returns the options for the usual amount of work with real programs, among at most `count` seeds.
+    pub fn usual_sweep(
+        &self,
+        count: u64,
+        run_limit: Duration,
+        report: &ReportOptions,
+    ) -> sweep::Options {
+        let seeds = self.first()..self.first().saturating_add(count);
+        sweep::Options {
+            budget: Some(USUAL_TIME_MAX),
+            work: Some(USUAL_WORK),
+            ..self.sweep_of(seeds, run_limit, report)
+        }
+    }
+
     /// Returns whether the user has said exactly which seeds to run. `--seeds 0..` only says where to begin.
     pub fn names_seeds(&self) -> bool {
         self.seed.is_some()
@@ -132,14 +163,24 @@ impl SeedOptions {
         run_limit: Duration,
         report: &ReportOptions,
     ) -> Result<sweep::Options, Failure> {
-        Ok(sweep::Options {
-            seeds: self.range(default_count)?,
+        Ok(self.sweep_of(self.range(default_count)?, run_limit, report))
+    }
+
+    fn sweep_of(
+        &self,
+        seeds: Range<u64>,
+        run_limit: Duration,
+        report: &ReportOptions,
+    ) -> sweep::Options {
+        sweep::Options {
+            seeds,
             jobs: 1,
             run_limit,
             budget: self.budget,
+            work: None,
             twice_every: 0,
             until: report.expect.filter(|it| *it == Answer::Invalid),
             until_violated: None,
-        })
+        }
     }
 }

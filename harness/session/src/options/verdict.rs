@@ -126,10 +126,9 @@ pub struct VerdictOptions {
     #[arg(env = "TRIBUNAL_ACCEPT_UNTESTED")]
     pub accept_untested: Vec<Topic>,
 
-    /// How to shrink a failure: by removing steps, or also by searching for a shorter run
-    #[arg(long, value_name = "MODE", default_value = "on")]
-    #[arg(env = "TRIBUNAL_SHRINK")]
-    pub shrink: Effort,
+    /// How to shrink a failure: by removing steps, or also by searching for a shorter run [default: on; off in an audit with --expect invalid]
+    #[arg(long, value_name = "MODE", env = "TRIBUNAL_SHRINK")]
+    pub shrink: Option<Effort>,
 
     /// Stop shrinking a failure after this time [default: after a fixed amount of work, which does not depend on load]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
@@ -190,9 +189,17 @@ impl Deref for VerdictOptions {
 }
 
 impl VerdictOptions {
+    /// Leaves an expected failure as it is, unless the user asks for more. Shrinking takes most of an audit's time.
+    pub fn skip_shrinking_if_expected(&mut self) {
+        let has_limit = self.shrink_budget.is_some() || self.shrink_runs.is_some();
+        if self.expect == Some(Answer::Invalid) && !has_limit {
+            self.shrink.get_or_insert(Effort::Off);
+        }
+    }
+
     pub fn shrink_limits(&self) -> ShrinkLimits {
         ShrinkLimits {
-            effort: self.shrink,
+            effort: self.shrink.unwrap_or(Effort::On),
             budget: self.shrink_budget,
             runs: self.shrink_runs,
             earlier: self

@@ -3,6 +3,7 @@
 mod next;
 mod observer;
 mod regressions;
+mod symptoms;
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ use tribunal_engine::driver::{Found, Results, Subtotal, Test};
 use tribunal_engine::investigate::regression::State;
 use tribunal_engine::judge::RunResult;
 use tribunal_engine::search::sweep::{self, Finish, Options};
-use tribunal_engine::subject::Subject;
+use tribunal_engine::subject::{Description, Subject};
 use tribunal_engine::util::command::{of_trace, program, quoted};
 use tribunal_engine::util::date::Date;
 use tribunal_engine::util::deadline::Deadline;
@@ -36,6 +37,7 @@ use crate::publish::{JsonOutput, publish, show};
 use crate::{Invocation, interrupt};
 use next::{can_help, next_flags, with_longer_runs};
 use observer::{Observer, Seen};
+use symptoms::SymptomRun;
 
 pub use regressions::Regressions;
 
@@ -216,15 +218,8 @@ impl<'a> Session<'a> {
                 .extend(self.programs.and_then(|it| cpu_shares(&(it.cpu_times)())));
         }
 
-        if first.is_none() && results.has_swept && can_help(self.command, subjects[0], conclusion) {
-            let next = next_flags(
-                subjects,
-                (seeds, options),
-                results.searched.as_ref(),
-                conclusion,
-            );
-            let command = with_longer_runs(self.command, results.searched.as_ref(), conclusion);
-            report.add_link(NEXT, command.with(&next));
+        if first.is_none() {
+            self.add_next_step(&mut report, subjects, (seeds, options), results, &seen);
         }
         if let ([subject], Some(seed), 1) = (subjects, seeds.seed, conclusion.totals.runs)
             && conclusion.finish != Finish::Interrupted
@@ -257,6 +252,62 @@ impl<'a> Session<'a> {
         }
         show(flags, &report);
         exit
+    }
+
+    /// Tells the reader of a report without a failure to look at a symptom, or how to search further.
+    fn add_next_step(
+        &self,
+        report: &mut Report<'_>,
+        subjects: &[&dyn Subject],
+        (seeds, options): (&SeedOptions, &Options),
+        results: &Results,
+        seen: &Seen,
+    ) {
+        let conclusion = &results.conclusion;
+        let symptom = seen.symptoms.first(&conclusion.decision);
+        if let Some(shown) = symptom {
+            self.point_to_symptom(report, shown, subjects[shown.run.plan]);
+        } else if results.has_swept && can_help(self.command, subjects[0], conclusion) {
+            let next = next_flags(
+                subjects,
+                (seeds, options),
+                results.searched.as_ref(),
+                conclusion,
+            );
+            let command = with_longer_runs(self.command, results.searched.as_ref(), conclusion);
+            report.add_link(NEXT, command.with(&next));
+        }
+    }
+
+    /// Adds what a report has for a failure: the faults before it, its files, and the command that repeats it.
+    fn point_to_symptom(&self, report: &mut Report<'_>, shown: &SymptomRun, subject: &dyn Subject) {
+        let seed = shown.run.seed;
+        let faults = format!("in seed {seed}:\n{}", shown.faults);
+        report.facts.insert(0, Fact::new("before it", faults));
+
+        if let Some(folder) = &shown.files {
+            report.add_link("files", folder.display());
+        }
+        let command = self.command_with(subject.parameters_of(seed, None));
+        let flags = self.flags_of_run(&subject.describe(), seed);
+        report.add_link("reproduce", command.with(&flags));
+    }
+
+    /// Returns the command of the test, with the values that a run has taken from the lists of parameters.
+    fn command_with(&self, parameters: Vec<(String, String)>) -> CommandLine {
+        let mut command = self.command.clone();
+        for (name, value) in parameters {
+            command.push("set", Some(format!("{name}={value}")));
+        }
+        command
+    }
+
+    /// Returns the flags that select one run.
+    fn flags_of_run(&self, subject: &Description, seed: u64) -> Vec<(&'static str, String)> {
+        let mut flags = subject.flags.clone();
+        flags.extend(self.date.map(|it| ("date", it.to_string())));
+        flags.push(("seed", seed.to_string()));
+        flags
     }
 
     /// Writes the outcome, if another process waits for it. Each of the `failures` has its JSON in `details`.
@@ -302,17 +353,12 @@ impl<'a> Session<'a> {
         let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
         let folder = self.folder.failure_path(&failure.id);
         let assertions = &results.conclusion.totals.evidence.assertions;
-        let mut command = self.command.clone();
-        for (name, value) in subject.parameters_of(finding.run.seed, finding.script.as_ref()) {
-            command.push("set", Some(format!("{name}={value}")));
-        }
+        let command =
+            self.command_with(subject.parameters_of(finding.run.seed, finding.script.as_ref()));
         self.regressions
             .prepare(&command, self.date, finding, subject, assertions, &folder);
 
-        let mut flags = finding.subject.flags.clone();
-        flags.extend(self.date.map(|it| ("date", it.to_string())));
-        flags.push(("seed", finding.run.seed.to_string()));
-        let mut reproduce = command.with(&flags);
+        let mut reproduce = command.with(&self.flags_of_run(&finding.subject, finding.run.seed));
         if let Some(id) = &found.entry {
             // The symptom decides, because fingerprints change between versions.
             let mut standings = results.standings.iter();
@@ -409,14 +455,10 @@ fn report_of<'f>(
 ) -> Report<'f> {
     let mut report = Report::of_sweep(name, what, &results.conclusion, failures);
     report.offer_to_accept(&results.conclusion.decision);
-    if results
-        .conclusion
-        .subjects
-        .iter()
-        .any(|it| it.has_subject_file)
-    {
-        report.offer_to_declare(&results.conclusion.decision);
-    }
+    let declaration = results.conclusion.declaration();
+    report
+        .facts
+        .extend(declaration.map(|it| Fact::new("if normal", it)));
     report.table = assertions::table(&results.conclusion.totals.evidence.assertions);
     if let Some(searched) = &results.searched {
         report.add_search(searched, &results.conclusion);
@@ -432,8 +474,13 @@ fn report_of<'f>(
     report
 }
 
-/// Says that a failure has ended the test before it had made its `--runs`.
+/// Says that a failure has ended the test before it had made its `--runs`, or the time before it had done its usual work.
 fn early_stop(seeds: &SeedOptions, options: &Options, conclusion: &Conclusion) -> Option<Fact> {
+    if conclusion.finish == Finish::Budget && options.work.is_some() {
+        let text = "at the time limit, before the usual work was done; use --runs for the same runs on any machine";
+        return Some(Fact::new("stopped", text));
+    }
+
     let requested = seeds.runs?;
     let done = conclusion.totals.runs;
     if conclusion.finish != Finish::Found || conclusion.totals.failing() == 0 || done >= requested {

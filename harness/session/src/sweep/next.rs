@@ -69,9 +69,13 @@ pub(super) fn next_flags(
     conclusion: &Conclusion,
 ) -> Vec<(&'static str, String)> {
     if let Some(searched) = searched {
-        let minutes = (conclusion.elapsed.as_secs() / 6)
-            .max(1)
-            .next_multiple_of(10);
+        // The usual work takes about a minute. The report on it does not depend on the load.
+        let minutes = match options.work {
+            Some(_) => 10,
+            None => (conclusion.elapsed.as_secs() / 6)
+                .max(1)
+                .next_multiple_of(10),
+        };
         let limit = match seeds.runs {
             Some(runs) => ("runs", runs.saturating_mul(10).to_string()),
             None => ("budget", format!("{minutes}m")),

@@ -31,6 +31,7 @@ use tribunal_report::pages::run::RunPicture;
 use tribunal_report::progress::{Progress, note};
 use tribunal_report::{Checked, sentences};
 
+use super::symptoms::SymptomRuns;
 use super::{RUNS, Session};
 use crate::files::status::StatusFile;
 use crate::files::{corpus, outputs};
@@ -48,7 +49,7 @@ pub(super) struct Observer<'a> {
     descriptions: Vec<Description>,
     /// The number of runs, if it is known in advance.
     runs: Option<u64>,
-    /// The time limit of the sweep.
+    /// The time limit of the sweep, if it is meant to end there.
     budget: Option<Duration>,
     events: RefMut<'a, EventLog>,
     status: StatusFile,
@@ -64,6 +65,7 @@ pub(super) struct Seen {
     pub(super) checkers: SortedMap<String, u64>,
     /// The run with the most kinds of faults, and then of successful operations. The page draws it if nothing fails.
     busiest: Option<(Run, RunResult)>,
+    pub(super) symptoms: SymptomRuns,
 }
 
 impl<'a> Observer<'a> {
@@ -79,7 +81,7 @@ impl<'a> Observer<'a> {
             subjects,
             descriptions: subjects.iter().map(|subject| subject.describe()).collect(),
             runs,
-            budget: test.options.budget,
+            budget: test.options.budget.filter(|_| test.options.work.is_none()),
             events: session.events.borrow_mut(),
             status: StatusFile::begin(session.directory(), what, runs, test.options),
             progress: Progress::without_end(session.verdict.quiet),
@@ -114,6 +116,7 @@ impl Listener for Observer<'_> {
                 let earlier = self.session.began.elapsed();
                 self.progress = Progress::towards(self.runs.unwrap_or(0), options.quiet)
                     .with_clock(earlier, self.budget.map(|it| it + earlier));
+                self.progress.at(0, 0);
             }
             Phase::SweepEnded(swept) => {
                 self.progress.finish();
@@ -165,9 +168,10 @@ impl Listener for Observer<'_> {
         let description = &self.descriptions[ended.run.plan];
         progress.at(totals.runs, totals.failing());
         let drawn = drawn_flags(description, ended.run.seed);
-        events.emit(&event_of(description, &drawn, ended));
+        let answer = ended.answer(&self.session.verdict.accept_untested);
+        events.emit(&event_of(description, &drawn, ended, answer));
         if self.session.verdict.verbose {
-            progress.aside(|| note(&line_of(&drawn, ended)));
+            progress.aside(|| note(&line_of(&drawn, ended, answer)));
         }
         let Ok(outcomes) = &ended.outcomes else {
             return ControlFlow::Continue(());
@@ -176,6 +180,7 @@ impl Listener for Observer<'_> {
         let subject = self.subjects[ended.run.plan];
 
         self.seen.add_checkers(&outcomes.verdict);
+        self.seen.symptoms.add(ended, outcomes, subject, totals);
         let is_busier = |(run, busiest): &(Run, RunResult)| {
             (activity(outcomes), *run) > (activity(busiest), ended.run)
         };
@@ -187,7 +192,7 @@ impl Listener for Observer<'_> {
         if !subject.repeat().has_steps() {
             events.flush();
             if totals.valid > PASSING_KEPT
-                && outcomes.verdict.answer() == Answer::Valid
+                && answer == Answer::Valid
                 && let Some(recording) = subject.artifacts(outcomes).recording
             {
                 // A folder that remains does no harm.
@@ -315,14 +320,19 @@ fn activity(run: &RunResult) -> (usize, u64) {
     (kinds.count(), run.operations.ok)
 }
 
-fn event_of<'a>(subject: &'a Description, drawn: &'a str, ended: &'a Ended) -> Event<'a> {
+fn event_of<'a>(
+    subject: &'a Description,
+    drawn: &'a str,
+    ended: &'a Ended,
+    answer: Answer,
+) -> Event<'a> {
     let (seed, workload) = (ended.run.seed, subject.workload().name);
     match &ended.outcomes {
         Ok(outcomes) => Event::Run {
             seed,
             workload,
             drawn,
-            answer: outcomes.verdict.answer().name(),
+            answer: answer.name(),
             violated: &outcomes.violated,
             digest: outcomes.digest,
             operations: outcomes.operations,
@@ -346,14 +356,14 @@ fn drawn_flags(subject: &Description, seed: u64) -> String {
 }
 
 /// Describes a run on one line.
-fn line_of(drawn: &str, ended: &Ended) -> String {
+fn line_of(drawn: &str, ended: &Ended, answer: Answer) -> String {
     let seed = match drawn {
         "" => ended.run.seed.to_string(),
         flags => format!("{}, {flags}", ended.run.seed),
     };
     match &ended.outcomes {
         Ok(outcomes) => {
-            let answer = outcomes.verdict.answer().name();
+            let answer = answer.name();
             let violated = violation_label(&outcomes.violated);
             format!("seed {seed}: {answer} {violated} {}", outcomes.digest)
         }

@@ -82,7 +82,7 @@ impl Regressions {
             entries,
             subject_file: None,
             nearby_runs: flags.nearby_runs.map(usize::from),
-            refines: flags.replaying && verdict.shrink != Effort::Off,
+            refines: flags.replaying && verdict.shrink != Some(Effort::Off),
         };
         Ok(Self {
             path,

@@ -6,14 +6,14 @@
 //!   exhausted  1,204 states: --nodes 3 --timeouts 3 --client 'write x 1' --grain turns --contacts 1 --breaks 0
 //!   untested   duplicates, crashes, five nodes
 //!   reached    2 leaders in 3 terms, a completed write, and a read after it
-//!   skipped    --grain turns: all interleavings within an election or a write, and most losses and delays
+//!   untested   --grain turns: all interleavings within an election or a write, and most losses and delays
 //! ```
 
 use tribunal_checkers::Answer;
 use tribunal_engine::run::events::words::FamilyWords;
 use tribunal_exploration::{Atomicity, Reached};
-use tribunal_report::Report;
 use tribunal_report::claim::{Bounds, Claim, smoke_test};
+use tribunal_report::{Report, UNTESTED};
 
 use super::bounds::describe_grain;
 use super::reached::in_words;
@@ -103,7 +103,7 @@ impl Overview {
         }
 
         if !self.skipped.is_empty() {
-            report.add_fact("skipped", self.skipped.join("\n"));
+            report.add_fact(UNTESTED, self.skipped.join("\n"));
         }
         if let Some(words) = self.words {
             report.add_fact("reached", in_words(self.reached, words));

@@ -107,7 +107,7 @@ fn a_pass_says_what_was_checked() {
     }
 
     let silent = simulation(Way::Silent).run().unwrap().to_string();
-    assert!(!silent.contains("unchecked"), "{silent}");
+    assert!(!silent.contains("report `"), "{silent}");
 }
 
 #[test]

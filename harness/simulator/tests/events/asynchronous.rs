@@ -53,7 +53,7 @@ fn chooses(value: &str, quorum: usize) -> Vec<PaxosEvent> {
 fn a_restarted_node_may_apply_again() {
     says(
         &run(|_| chooses("a", 1)).unwrap(),
-        &["from 2 nodes", "checked agreement"],
+        &["from 2 nodes", "checked total-order"],
     );
 }
 

@@ -249,7 +249,7 @@ fn shrink_world(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Resu
     job.environment = environment;
     job.seeds.seed = Some(seed);
     job.workload = Some(workload);
-    job.verdict.shrink = Effort::On;
+    job.verdict.shrink = Some(Effort::On);
     let has_budget = !resolved.is_default("budget");
     job.verdict.shrink_budget = has_budget.then_some(args.budget);
     job.verdict.shrink_runs = args.shrink_runs;

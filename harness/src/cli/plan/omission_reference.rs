@@ -72,7 +72,7 @@ fn the_kinds_of_omissions_are_few_and_distinct() {
     let names = BTreeSet::from_iter(names.chain(symptoms.iter().map(|it| it.name)));
     assert_eq!(names.len(), limits.len() + symptoms.len());
 
-    for value in Harmless::ALL.map(Harmless::quoted) {
+    for value in Harmless::ALL.map(|it| serde_json::json!(it).to_string()) {
         assert!(
             symptoms.iter().any(|it| it.name == value.trim_matches('"')),
             "{value}"

@@ -159,7 +159,7 @@ const HARD: &str = "--model cas-register --max-states 1000000000000 --max-memory
 fn a_search_that_is_cut_short_is_unknown() {
     let place = Place::with("history", hard());
     let bounded = place.run("check history --model cas-register --max-states 1000");
-    let bounded = bounded.with(2).says("not searched  the object");
+    let bounded = bounded.with(2).says("untested  the object");
     bounded.says("the search reached its limit of 1000 states");
     let timed = place.run(&format!("check history {HARD} --budget 50ms"));
     timed.with(2).says("--budget 50ms (reached)");

@@ -323,7 +323,8 @@ fn seq_counts_for_a_node_or_for_each_group() {
             second + 1
         );
         let ended = two_nodes(&events, &events).run(BOTH).with(0);
-        assert!(!ended.out.contains("untested"), "{}", ended.out);
+        // The one line lists the properties that need other events.
+        assert_eq!(ended.out.matches("untested").count(), 1, "{}", ended.out);
     }
 }
 

@@ -196,7 +196,7 @@ fn turns_reach_three_leaders_and_a_pass_says_so_on_one_screen() {
     let place = Place::new();
     place.run_all(&format!(
         "1 {search} 4 --set pre_vote=false --bugs RF2 --properties leader-completeness => --grain turns
-         0 {search} 2 => unchecked  current-term-commit,"
+         0 {search} 2 => untested   current-term-commit,"
     ));
 
     let passed = place.run(&format!("{search} 3")).with(0).says("3 leaders");

@@ -3,6 +3,7 @@
 mod assertions;
 mod commands;
 mod declarations;
+mod defaults;
 mod disks;
 mod endings;
 mod inputs;

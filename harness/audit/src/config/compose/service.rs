@@ -131,7 +131,9 @@ impl Project<'_> {
         group.after = self.dependencies(service)?;
         group.health = Health::of(Probe::Image(self.health(service)?));
         group.restart = restart(service)?;
-        group.stop_timeout = duration(service, "stop_grace_period")?.unwrap_or(STOP_GRACE_PERIOD);
+        let grace_period = duration(service, "stop_grace_period")?;
+        group.stop_timeout = grace_period.unwrap_or(STOP_GRACE_PERIOD);
+        group.promises_stop = grace_period.is_some();
         if let Some(signal) = service.get("stop_signal") {
             group.stop_signal = Some(signal_named(&literal(
                 signal.place,

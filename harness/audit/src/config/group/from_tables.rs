@@ -98,7 +98,10 @@ impl Tables {
     fn is_worker(&self, group: &Group, table: &NodeTable, all: &[Group]) -> bool {
         let has_clients = match &self.client.get_ref().on {
             Some(on) => names(on).any(|(name, _)| name == group.name),
-            None => all[0].name == group.name,
+            None => all
+                .iter()
+                .find(|it| !it.is_dependency)
+                .is_some_and(|it| it.name == group.name),
         };
         let asks_for_port = table.ports.is_some()
             || table
@@ -140,6 +143,7 @@ impl Tables {
         let words = |command: &CommandLine| command.get_ref().clone();
         group.command = table.command.as_ref().map(words);
         (group.first, group.others) = (table.first.clone(), table.others.clone());
+        group.is_dependency = table.server.is_some();
         group.on_restart.clone_from(&table.on_restart);
         group.data_path = table.data_path(here, self.hosts.is_none())?;
         group.environment = table.environment.clone();
@@ -190,6 +194,7 @@ impl Tables {
         let stop = table.stop.as_ref().unwrap_or(&self.stop);
         group.stop_signal = stop.signal.as_ref().map(signal_named).transpose()?;
         group.stop_timeout = stop.timeout_ms.map_or(STOP_TIMEOUT, Duration::from_millis);
+        group.promises_stop = stop.timeout_ms.is_some();
 
         if let Some(policy) = &table.restart {
             let why = "attached nodes are never restarted; remove `restart` or `attach`";

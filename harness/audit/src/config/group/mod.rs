@@ -65,6 +65,10 @@ pub(crate) struct Group {
     pub(crate) health: Health,
     pub(crate) stop_signal: Option<Signal>,
     pub(crate) stop_timeout: Duration,
+    /// True if the file states that timeout, so that its nodes must keep to it.
+    pub(crate) promises_stop: bool,
+    /// True for a built-in server that the other groups use.
+    pub(crate) is_dependency: bool,
     /// True for a service of a Compose file.
     pub(crate) is_service: bool,
     /// True if it must complete before the run begins.

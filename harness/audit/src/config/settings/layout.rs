@@ -194,7 +194,10 @@ impl Settings {
             served.extend(services.flat_map(Group::ids));
         }
         if served.is_empty()
-            && let Some(first) = self.groups.iter().min_by_key(|it| it.place)
+            && let Some(first) = self
+                .groups
+                .iter()
+                .min_by_key(|it| (it.is_dependency, it.place))
         {
             served.extend(first.ids());
         }

@@ -1,5 +1,6 @@
 //! The settings of a subject file, after they were read and checked.
 
+pub(crate) mod advice;
 mod client_arguments;
 mod database;
 mod durations;
@@ -21,6 +22,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tribunal_engine::judge::advice::FileFormat;
 use tribunal_engine::plan::nemesis::{Capability, Family, Pace, ScheduledRound};
 use tribunal_engine::plan::workload::{Entry, System};
 use tribunal_engine::util::quantity::counted;
@@ -127,6 +129,14 @@ impl Settings {
         Self::parse_with(path, text, variables, sources).map_err(Failure::usage)
     }
 
+    pub(crate) fn format(&self) -> FileFormat {
+        if is_compose(&self.path) {
+            FileFormat::Compose
+        } else {
+            FileFormat::Toml
+        }
+    }
+
     #[cfg(test)]
     pub(crate) fn parse(path: impl AsRef<Path>, text: String) -> Result<Self, String> {
         Self::parse_with(path, text, &[], &Sources::default())
@@ -172,6 +182,9 @@ impl Settings {
         })?;
         check_durations(&source.text).map_err(|error| source.located(path, error))?;
         if composed.is_none() {
+            tables
+                .add_servers()
+                .map_err(|error| source.located(path, error))?;
             tables
                 .attach_to_database(&source.text)
                 .map_err(|error| source.located(path, error))?;

@@ -63,7 +63,7 @@ pub(crate) struct ClientTable {
     pub(crate) workloads: Option<CommandLine>,
     /// Partitions also apply to each node's clients. Default: `true`.
     pub(crate) cut: Option<bool>,
-    /// The groups that have clients. Default: the first.
+    /// The groups that have clients. Default: the first without `server`.
     pub(crate) on: Option<Spanned<Names>>,
 }
 

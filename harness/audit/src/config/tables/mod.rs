@@ -19,6 +19,7 @@ pub(crate) mod membership;
 pub(crate) mod node;
 pub(crate) mod output;
 pub(crate) mod schedule;
+mod server;
 pub(crate) mod test_template;
 pub(crate) mod workload;
 
@@ -174,6 +175,8 @@ impl ParameterValues {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeTable {
+    /// A built-in server that the system depends on, instead of `command`: `etcd`, `mariadb`, `postgres` or `redis`.
+    pub(crate) server: Option<Text>,
     /// The program, which must stay in the foreground. Optional with an image.
     pub(crate) command: Option<CommandLine>,
     /// More arguments for the first node.
@@ -267,7 +270,7 @@ pub(crate) struct HealthTable {
 pub(crate) struct StopTable {
     /// `TERM`, `INT`, `QUIT`, `HUP`, `KILL`, `USR1`, `USR2`, `WINCH`, `ALRM`, `PWR` or `RTMIN+N`. Default: `"TERM"`.
     pub(crate) signal: Option<Text>,
-    /// The time until the node is killed. Default: 2000.
+    /// The time within which a node must exit. Without it, faults kill the node after 2 s, and it must exit within a minute.
     pub(crate) timeout_ms: Option<u64>,
 }
 

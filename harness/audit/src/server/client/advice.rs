@@ -13,6 +13,7 @@ use super::request::{Placeholders, Template};
 use super::results::shows_data;
 use crate::config::placeholders::replace_placeholders;
 use crate::config::settings::Settings;
+use crate::config::settings::advice::Change;
 use crate::config::tables::client::templates;
 use crate::ending::NO_DATA;
 use crate::output::shown;
@@ -106,17 +107,19 @@ pub(crate) fn mistake_in_reads(
         .absent
         .is_empty()
         && !successes().any(|it| it.value.is_nil());
-    let entry = reply.absent().or_else(|| {
-        (is_missing && is_from_start).then(|| reply.entry().unwrap_or("…".to_owned()))
-    })?;
+    let entry = reply
+        .absent()
+        .or_else(|| (is_missing && is_from_start).then(|| reply.entry().unwrap_or("…".into())))?;
     // An error that writes get too says nothing about a value.
     let is_error = events
         .iter()
         .any(|it| has_error(&it) && usual_name(&it.function) == "write");
     (may_be_absent && is_unlisted && !is_error).then(|| {
-        format!(
-            "{exchange}; if that means no value, add `absent = [{entry}]` to [operation.{function}]"
-        )
+        let advice = client.settings.advise(Change::Absent {
+            operation: function,
+            entry,
+        });
+        format!("{exchange}; if that means no value, {advice}")
     })
 }
 
@@ -163,7 +166,7 @@ impl Detail {
     }
 
     /// Returns an entry for a list of the subject file: the first words of the message, or else the status.
-    fn entry(&self) -> Option<String> {
+    fn entry(&self) -> Option<Json> {
         let clause = self.message.split([',', ';', '(', '\\', '\n']).next()?;
         let is_word = |word: &&str| {
             word.chars()
@@ -171,22 +174,22 @@ impl Detail {
         };
         let words = Vec::from_iter(clause.split(' ').take_while(is_word).take(WORDS_MAX)).join(" ");
         match words.trim_end_matches([' ', ':', '.']) {
-            "" => self.status.map(|it| it.to_string()),
-            words => Some(format!("\"{words}\"")),
+            "" => self.status.map(Json::from),
+            words => Some(words.into()),
         }
     }
 
     /// Returns the entry for `definite`, unless the reply suggests that the request may still take effect, or fits any error.
-    pub(crate) fn definite(&self) -> Option<String> {
+    pub(crate) fn definite(&self) -> Option<Json> {
         self.entry().filter(|_| {
             !conventions::is_unfinished(&self.message) && !conventions::is_bare_error(&self.message)
         })
     }
 
     /// Returns the entry for `absent`, if the reply seems to say that there is no value.
-    pub(crate) fn absent(&self) -> Option<String> {
+    pub(crate) fn absent(&self) -> Option<Json> {
         if self.status == Some(404) {
-            return Some("404".to_owned());
+            return Some(404.into());
         }
         self.entry()
             .filter(|_| self.status < Some(500) && conventions::is_absence(&self.message))
@@ -200,7 +203,8 @@ pub(crate) fn remedy(settings: &Settings, function: &str, error: &Detail) -> Str
         Cause::MissingPart => format!("check `request`, `result`, `ok_if` and `absent` in {table}"),
         _ if error.mentions_leader => "check that the nodes reach each other and elect a leader".to_owned(),
         Cause::Unacknowledged => {
-            format!("if that means success, say so in {table}, as in `ok_if = \"reply == DONE\"`; otherwise check `request`")
+            let example = settings.advise(Change::OkIf { operation: function, condition: "reply == DONE" });
+            format!("if that means success, say so: for example, {example}; otherwise check `request`")
         }
         Cause::FalseFlag => format!("check `request` and `ok_if` in {table}"),
         Cause::ErrorReply => match bare_number(settings, function) {

@@ -12,6 +12,8 @@ use tribunal_engine::plan::generator::Call;
 use tribunal_histories::{EventRecord, Kind, NodeId, Value};
 
 use crate::config::database::url::Protocol;
+use crate::config::settings::Settings;
+use crate::config::settings::advice::Change;
 use crate::ending::invalid;
 use crate::output::shown;
 use crate::server::codec;
@@ -92,7 +94,7 @@ impl WrongResult<'_> {
     }
 
     /// Explains the result if the subject file may be wrong.
-    pub(crate) fn doubt(&self, database: Option<Protocol>) -> Vec<String> {
+    pub(crate) fn doubt(&self, settings: &Settings, database: Option<Protocol>) -> Vec<String> {
         let function = usual_name(self.call.function);
         let mut sentences = self.describe();
         let advice = match database {
@@ -103,26 +105,29 @@ impl WrongResult<'_> {
         sentences.push(format!(
             "No `{function}` has returned data yet; check {advice}."
         ));
-        sentences.extend(self.suggestion().filter(|_| database.is_none()));
+        sentences.extend(self.suggestion(settings).filter(|_| database.is_none()));
         sentences
     }
 
     /// Suggests a key of the subject file that fits the result.
-    fn suggestion(&self) -> Option<String> {
-        let line = self.parsed();
-        let result = &line["value"];
-        if result.is_object() {
-            return Some("To select a field, write `result = \"reply.FIELD\"`.".to_owned());
+    fn suggestion(&self, settings: &Settings) -> Option<String> {
+        let (operation, entry) = (
+            usual_name(self.call.function),
+            self.parsed()["value"].take(),
+        );
+        let select = |path| settings.advise(Change::Result { operation, path });
+        if entry.is_object() {
+            return Some(format!("To select a field, {}.", select("reply.FIELD")));
         }
 
         Some(
-            if result.as_str()?.contains(|it: char| it.is_ascii_digit()) {
-                "To select a part of a text, write a pattern such as `result = 'reply ~ VALUE (.*)'`.".to_owned()
+            if entry.as_str()?.contains(|it: char| it.is_ascii_digit()) {
+                let example = select("reply ~ VALUE (.*)");
+                format!("A pattern selects a part of a text: for example, {example}.")
             } else {
-                format!(
-                    "If that means that there is no value, write `absent = [{}]`.",
-                    shown(&result.to_string())
-                )
+                let entry = shown(entry.as_str()?).into();
+                let advice = settings.advise(Change::Absent { operation, entry });
+                format!("If that means that there is no value, {advice}.")
             },
         )
     }

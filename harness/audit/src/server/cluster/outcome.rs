@@ -15,7 +15,6 @@ use tribunal_histories::Process;
 use tribunal_histories::{EventRecord, Kind};
 
 use super::Cluster;
-use super::nodes::stops::record_stop_timeout;
 use crate::Time;
 use crate::config::tables::CheckerTable;
 use crate::ending::ending;
@@ -104,8 +103,8 @@ impl Cluster {
 
         // A sum of evidence keeps one omission of each kind, but the timeline needs all of these.
         let mut evidence = run.evidence;
-        for (timeout, is_disturbed) in nodes.stop_timeouts {
-            record_stop_timeout(&mut evidence, timeout, is_disturbed);
+        for timeout in nodes.stop_timeouts {
+            timeout.record(&mut evidence);
         }
 
         let mut feedback = self.steering.feedback;

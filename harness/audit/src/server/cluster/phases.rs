@@ -22,6 +22,7 @@ use super::recovery::Recovery;
 use super::triggers::CallTriggers;
 use crate::Time;
 use crate::config::group::Group;
+use crate::config::settings::advice::Change;
 use crate::server::ended_run::EndedRun;
 use crate::server::failure::{failed, failed_with_log};
 use crate::server::plan::{Plan, Technique};
@@ -83,6 +84,7 @@ impl Cluster {
         cluster.read_while_down(stop);
 
         cluster.stop();
+        cluster.nodes.count_repeated_stops(&mut driven.coverage);
         Ok(cluster.into_ended_run(driven, stalls))
     }
 
@@ -251,7 +253,8 @@ fn run_setup_command(run: &mut RunContext, stop: &dyn Fn() -> bool) {
         let mut words = setup.command.get_ref().iter();
         sentences.extend(words.find_map(|word| settings.path_hint(word.get_ref())));
         if sentences.len() == 1 && !setup.retry && run.plan.nodes > 1 {
-            sentences.push("If it needs a leader, add `retry = true` to [setup].".to_owned());
+            let advice = settings.advise(Change::RetrySetup);
+            sentences.push(format!("If it needs a leader, {advice}."));
         }
         run.failure = Some(run.script_failed(sentences, &run.log_path("setup")));
     }

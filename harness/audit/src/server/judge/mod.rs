@@ -65,7 +65,7 @@ const INSTALLATION_HINT: &str = "This run tested the installation: a power failu
 
 const ISOLATION_HINT: &str = "The nodes exchanged no message during this run. If they should form a cluster, that is the \
     likely cause: check their peers' addresses and [setup], and see their logs. Nodes that join the first may need \
-    `wait_for_first = true`.";
+    `wait_for_first`.";
 
 /// Judges the run of a seed, and cleans up its folder.
 pub(super) fn judge(
@@ -118,7 +118,9 @@ pub(super) fn judge(
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
     judge.write_feedback(output.goals);
 
-    tidy(&judge.folder, verdict.answer() != Answer::Valid);
+    evidence.declare_harmless(&plan.settings.tables.harmless);
+    let is_suspect = verdict.answer() != Answer::Valid || evidence.symptoms().next().is_some();
+    tidy(&judge.folder, is_suspect);
     kept(
         store(&judge.folder, &run.received.assertions)
             .map_err(Failure::cannot("write to", &judge.folder)),
@@ -144,7 +146,6 @@ pub(super) fn judge(
         let _ = timeline::write(&folder, plan, &observed, &journal, false);
     }
     let evidence = &mut observed.evidence;
-    evidence.declare_harmless(&plan.settings.tables.harmless);
     // The plan of a world has no lists, so its parameters are added outside.
     evidence.add_parameters(&plan.settings.drawn_parameters(seed));
     observed
@@ -513,7 +514,7 @@ impl Judge<'_> {
                 .find(|it| it.answer() == Answer::Invalid)
         {
             part.sentences
-                .extend(values::explain(self.run, history, part));
+                .extend(values::explain(self.plan, self.run, history, part));
             part.sentences.extend(assumptions::decisive_setting(
                 self.plan, self.run, history, stop,
             ));

@@ -6,10 +6,11 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::evidence::{Evidence, Symptom};
 use tribunal_engine::judge::{level, refusals};
 use tribunal_engine::recovery::{error_pattern, text_of};
-use tribunal_histories::{EventRecord, History, Kind, Process};
+use tribunal_histories::{EventRecord, History, Kind, Outcome, Process};
 
 use super::Judge;
 use super::programs::request;
+use crate::config::settings::advice::Change;
 use crate::config::tables::client::lists;
 use crate::omissions::{NO_FAILOVER, VALUE_MISSING, mismatch_unexplained};
 
@@ -44,10 +45,10 @@ impl Judge<'_> {
         let has_elections = ELECTION_EVENTS.iter().any(|it| events.contains_key(*it));
         let node = self.run.needed.iter().next().filter(|_| has_elections)?;
         let absent = self.plan.settings.label(node);
-        Some(NO_FAILOVER.with(format!(
-            "the nodes hold elections, but a fresh copy completed no update without {absent}: if failover is only \
-             slow, set `tolerates` in [faults]"
-        )))
+        let symptom = NO_FAILOVER.with(format!(
+            "the nodes hold elections, but a fresh copy completed no update without {absent}: if failover is only slow"
+        ));
+        Some(symptom.advising(self.plan.settings.advise(Change::ToleratesMinority)))
     }
 
     /// Returns what errors have in common if only their numbers differ.
@@ -58,6 +59,14 @@ impl Judge<'_> {
 
     /// Returns the most frequent failure that only compare-and-sets get, if it seems to mean a mismatch.
     fn usual_mismatch(&self, history: &History) -> Option<EventRecord> {
+        // An operation that has never succeeded has no mismatches.
+        let mut successes = history.operations().filter(|it| it.outcome == Outcome::Ok);
+        let has_succeeded = self.run.working.iter().any(|it| it == "cas")
+            || successes.any(|it| history.function(it.function) == "cas");
+        if !has_succeeded {
+            return None;
+        }
+
         let (mut by_kind, mut is_calm) = (BTreeMap::<_, Vec<_>>::new(), true);
         for (position, event) in history.events().iter().enumerate() {
             is_calm &= event.process() != Process::Nemesis;
@@ -126,12 +135,12 @@ impl Judge<'_> {
         let mut reads = history.records().filter(|it| &*it.function == "read");
         let (entry, read) = reads.find_map(|it| Some((entry(&it)?, it)))?;
         (verdict.answer() == Answer::Invalid).then(|| {
-            VALUE_MISSING.with(format!(
-                "a read got '{error}' for a key that must have had a value, so a write may be lost: if that reply \
-                 means no value, add `absent = [{entry}]` to [operation.{operation}]",
-                operation = read.function,
-                error = text_of(&read.error)
-            ))
+            let symptom = VALUE_MISSING.with(format!(
+                "a read got '{}' for a key that must have had a value, so a write may be lost: if that reply means no value",
+                text_of(&read.error)
+            ));
+            let operation = &read.function;
+            symptom.advising(self.plan.settings.advise(Change::Absent { operation, entry }))
         })
     }
 }

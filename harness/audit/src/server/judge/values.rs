@@ -5,14 +5,18 @@ use tribunal_engine::judge::anomaly::{Anomaly, involved};
 use tribunal_engine::run::values::{Loss, tokens};
 use tribunal_histories::History;
 
+use crate::config::settings::advice::Change;
 use crate::server::ended_run::EndedRun;
+use crate::server::plan::Plan;
 use crate::server::retries;
 
-const SMALL_NUMBERS_HINT: &str = "This run wrote numbers of eight digits. If the store is meant only for smaller ones, \
-    set `value_bytes_max = 4` in [faults].";
-
 /// Says where the value was lost that the wrong operation of a verdict has missed, or else which retries came before it.
-pub(super) fn explain(run: &EndedRun, history: &History, verdict: &Verdict) -> Vec<String> {
+pub(super) fn explain(
+    plan: &Plan,
+    run: &EndedRun,
+    history: &History,
+    verdict: &Verdict,
+) -> Vec<String> {
     let Some(anomaly) = Anomaly::of(history, verdict) else {
         return Vec::new();
     };
@@ -26,7 +30,10 @@ pub(super) fn explain(run: &EndedRun, history: &History, verdict: &Verdict) -> V
             .operations()
             .any(|it| token_of(it.invoked).is_some());
         let may_be_cut = has_tokens && value.as_int().is_some() && tokens::of(value).is_none();
-        return Vec::from_iter(may_be_cut.then(|| SMALL_NUMBERS_HINT.to_owned()));
+        let advice = plan.settings.advise(Change::SmallValues);
+        return Vec::from_iter(may_be_cut.then(|| {
+            format!("This run wrote numbers of eight digits. If the store is meant only for smaller ones, {advice}.")
+        }));
     }
 
     let Some(wrong) = anomaly

@@ -21,6 +21,7 @@ use tribunal_checkers::Limits;
 use tribunal_engine::judge::evidence::Limit;
 use tribunal_engine::judge::level::Promise;
 use tribunal_engine::plan::declarations::Declarations;
+use tribunal_engine::plan::focus;
 use tribunal_engine::plan::nemesis::{
     Capability, Catalog, Family, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
@@ -124,6 +125,13 @@ impl Plan {
         self.nemesis.possible(&self.catalog, &self.capabilities())
     }
 
+    /// Returns those of them that the seed decides on, and that can hit a node.
+    pub(crate) fn drawn_faults(&self) -> Vec<&'static Family> {
+        let (mut families, nodes) = (self.possible_faults(), self.settings.exposed_nodes());
+        families.retain(|it| self.draws_faults() && it.explain_no_target(nodes).is_none());
+        families
+    }
+
     /// Checks that the selected faults can be injected.
     pub fn check_faults(&self) -> Result<(), String> {
         self.nemesis(0).map_err(|error| error.to_string())?;
@@ -164,9 +172,10 @@ impl Plan {
             return Nemesis::scheduled(&self.schedule, powers, seed);
         }
 
+        let focused = focus::families(seed, &self.drawn_faults()).map(Selection::Families);
+        let selection = focused.as_ref().unwrap_or(&self.nemesis);
         let mut nemesis =
-            self.nemesis
-                .nemesis_in_real_time(&self.catalog, powers, self.fault_time(), seed)?;
+            selection.nemesis_in_real_time(&self.catalog, powers, self.fault_time(), seed)?;
         if self.profile(seed).has_overlap && self.search.uses(Technique::Overlap) {
             nemesis = Nemesis::default();
         }

@@ -265,6 +265,8 @@ impl Plan {
                     Need::Promised
                 } else if family.is_user_defined() || family.changes_members() {
                     Need::Reported
+                } else if family.explain_no_target(settings.exposed_nodes()).is_some() {
+                    continue;
                 } else {
                     Need::Listed
                 };

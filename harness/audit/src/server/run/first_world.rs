@@ -1,13 +1,11 @@
 //! Starts an audit in virtual time: chooses the date of its worlds, and finds out whether they work for the subject.
 
-use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use tribunal_engine::util::date::Date;
 use tribunal_report::exit::{Failure, interrupted};
 use tribunal_report::folder::RunFolder;
-use tribunal_report::progress::{Progress, note};
+use tribunal_report::progress::Progress;
 use tribunal_session::interrupt;
 use tribunal_session::sweep::Session;
 
@@ -18,11 +16,9 @@ use crate::programs::ProgramWatch;
 use crate::server::{Options, Plan};
 use crate::stored::Stored;
 use crate::world::{
-    AuditInput, FirstRun, InVirtualTime, NODES, Unfit, choose_date, in_virtual_time, keep_logs,
+    AuditInput, BaselineCache, FirstRun, InVirtualTime, NODES, Unfit, choose_date, in_virtual_time,
+    keep_logs,
 };
-
-/// If the first run in virtual time takes this long, a note suggests real time.
-const SLOW_WORLD: Duration = Duration::from_secs(30);
 
 /// An audit that stays in virtual time.
 pub(super) struct Worlds {
@@ -54,20 +50,7 @@ impl Options {
         let mut worlds = in_virtual_time(&input, plans.clone(), &folder, audit.world_limit());
 
         let has_mounts = audit.settings.has_mounts();
-        let has_warned = Cell::new(has_mounts || self.virtual_time);
-        let progress = RefCell::new(Progress::without_end(self.verdict.quiet));
-        let stop = || {
-            let elapsed = prepared.began.elapsed();
-            let text = format!("first run: {} s", elapsed.as_secs());
-            progress.borrow_mut().tick(&text);
-            if elapsed >= SLOW_WORLD && !has_warned.replace(true) {
-                note(&format!(
-                    "note: seed {seed} is still running in virtual time ({} s elapsed); `--real-time` may be faster",
-                    SLOW_WORLD.as_secs()
-                ));
-            }
-            interrupted()
-        };
+        let mut progress = Progress::without_end(self.verdict.quiet);
 
         // `tribunal serve` lists the audit from now on.
         let listed = RunFolder::at(
@@ -76,15 +59,21 @@ impl Options {
             &prepared.invocation.arguments,
             Default::default(),
         );
-        input.date = choose_date(&mut worlds, &self.dates(prepared), &stop);
+        progress.tick("trying the system without faults");
+        input.date = choose_date(&mut worlds, &self.dates(prepared), &interrupted);
+
         let has_clients = audit
             .settings
             .load_without_clients(plans[0].workload)
             .is_none();
         let needs_successes = has_clients && !has_mounts && !audit.settings.has_fixed_ports();
-        let tried = (!self.virtual_time).then(|| worlds[0].try_out(seed, needs_successes, &stop));
+        let tried = (!self.virtual_time).then(|| {
+            progress.tick("first run");
+            worlds[0].try_out(seed, needs_successes, &interrupted)
+        });
         drop(listed);
-        progress.borrow().finish();
+        progress.finish();
+        drop(progress);
 
         let first = match tried.transpose() {
             Ok(first) => first,
@@ -112,6 +101,7 @@ impl Options {
     fn input(&self, prepared: &Prepared<'_>) -> Result<AuditInput, Failure> {
         let programs = ProgramWatch::of_worlds(&prepared.audit.settings.commands());
         let mut input = AuditInput::new(self.to_json(&prepared.invocation.command)?, programs);
+        input.cache = Some(BaselineCache::in_folder(&self.verdict.out));
         // Each world unpacks a built-in server for itself.
         if self.sources.has(&self.file) {
             input.sources = self.sources.clone();

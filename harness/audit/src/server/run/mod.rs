@@ -4,7 +4,7 @@ mod first_world;
 mod self_test;
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::driver::SubjectFile;
@@ -35,9 +35,6 @@ use crate::world::{InnerRun, NODES, PROGRAMS, as_search, limit_jobs};
 
 const SEARCH_OFF: &str =
     "off, because --time-limit alone asks for one run; add --runs or --budget to search";
-
-/// The length of a search if the user sets no limit.
-const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
 
 /// An audit that is ready to choose its kind of time.
 struct Prepared<'a> {
@@ -98,6 +95,7 @@ impl Options {
     /// Runs the audit, and reports it.
     pub fn run(mut self, invocation: &Invocation) -> anyhow::Result<Exit> {
         self.note_accepted_failures();
+        self.verdict.skip_shrinking_if_expected();
         let audit = self.audit()?;
         audit.check_installed()?;
         if inside().is_none() {
@@ -315,17 +313,22 @@ impl Options {
         clock: &Clock,
     ) -> Result<sweep::Options, Failure> {
         let run_limit = clock.wall_timeout(audit.run_limit());
-        let mut options = self
-            .seeds
-            .sweep(audit.default_seeds(), run_limit, &self.verdict)?;
+        let is_open_search = self.is_search(clock) && !self.seeds.names_seeds();
+        let (seeds, verdict) = (&self.seeds, &self.verdict);
+
+        let mut options = if is_open_search && seeds.has_no_limit() {
+            sweep::Options {
+                until: Some(Answer::Invalid),
+                ..seeds.usual_sweep(u64::MAX, run_limit, verdict)
+            }
+        } else {
+            seeds.sweep(audit.default_seeds(), run_limit, verdict)?
+        };
         if self.test.is_some() || audit.tries_all_workloads() && self.seeds.is_usual() {
             options.until = Some(Answer::Invalid);
         }
-        if self.is_search(clock) && !self.seeds.names_seeds() {
+        if is_open_search {
             options.seeds = options.seeds.start.max(corpus.next_seed)..u64::MAX;
-            if options.budget.is_none() && self.seeds.runs.is_none() {
-                (options.budget, options.until) = (Some(DEFAULT_BUDGET), Some(Answer::Invalid));
-            }
         }
         Ok(sweep::Options {
             jobs: if clock.is_real() {

@@ -98,6 +98,7 @@ fn of_operations(
         }
     }
     listed.retain(|name| *name != WRITING_TRANSACTION && !workload.optional.contains(name));
+    listed.retain(|name| !covered.ended(&[name]).is_lacking());
 
     let row = |names: &[&str], tries_min: u64| {
         let outcomes = covered.ended(names);

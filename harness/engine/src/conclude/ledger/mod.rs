@@ -76,7 +76,7 @@ pub(crate) fn is_hopeless(subjects: &[&dyn Subject], totals: &Totals) -> bool {
 }
 
 /// Returns the rows of a sweep over these subjects, most important first.
-pub(super) fn of_sweep(
+pub(crate) fn of_sweep(
     subjects: &[&dyn Subject],
     described: &[Description],
     totals: &Totals,
@@ -151,7 +151,7 @@ pub(super) fn of_sweep(
 
 /// Opens the rows that some run has missed, and decides which promises prevent a pass.
 fn resolve_needs(rows: &mut [Row], subjects: &[Description], evidence: &Evidence) {
-    // A search has the time to draw every fault. A fault that was drawn in vain would be so again.
+    // A search adds runs for the faults that it has not drawn. A fault that was drawn in vain would be so again.
     let is_search = subjects.iter().any(|it| it.sampling == Sampling::Search);
     let has_spared_nodes = evidence.effect(Effect::FaultsLimited) > Some(0);
 
@@ -316,9 +316,10 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
         if !is_counted && !is_planned(obligation) {
             // An idle worker may be a standby, a new member may still be catching up, and a primary may be fixed.
             let need = match obligation {
-                Obligation::Worker { .. } | Obligation::NewMemberUpdated | Obligation::Failover => {
-                    Need::Reported
-                }
+                Obligation::Worker { .. }
+                | Obligation::NewMemberUpdated
+                | Obligation::Failover
+                | Obligation::CalmStop { .. } => Need::Reported,
                 // Other rows judge what has worked in no run.
                 Obligation::ReplicaEntries { .. } | Obligation::FinalMemberChange if count == 0 => {
                     Need::Listed
@@ -332,7 +333,7 @@ pub(super) fn of_evidence(planned: &[&(Obligation, Need)], evidence: &Evidence) 
 }
 
 /// Returns a row for each assertion that must hold in some run.
-pub(super) fn of_assertions(evidence: &Evidence) -> impl Iterator<Item = Row> {
+pub(crate) fn of_assertions(evidence: &Evidence) -> impl Iterator<Item = Row> {
     let due = evidence.assertions.iter().filter(|it| it.is_due());
     due.map(|assertion| {
         let message = assertion.message.clone();

@@ -145,6 +145,8 @@ table! {
             "power failures tested nothing, because no node wrote to its folder: keep the data in {{data}}";
         Installation => SomeRun, Some(Faults),
             "no power failure met the unsynced files of the first start: run more seeds, such as 1, 4 and 7";
+        CalmStop { node: String } => SomeRun, Some(Faults),
+            "{names} exceeded its stop timeout during other faults, and no run stopped it under load without them: use `--faults stop`";
         Upgrade { node: String } => SomeRun, Some(Faults),
             "no run upgraded {names}: run more seeds or longer runs";
         MemberAdded => SomeRun, Some(Faults),

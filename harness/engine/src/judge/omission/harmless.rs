@@ -48,11 +48,6 @@ impl Harmless {
     fn of_kind(kind: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| json!(it) == kind)
     }
-
-    /// Returns its name in a subject file, in quotes.
-    pub fn quoted(self) -> String {
-        json!(self).to_string()
-    }
 }
 
 impl Symptom {
@@ -74,12 +69,5 @@ impl Symptom {
             topic,
             ..ACCEPTED.case(&self.kind, &self.text).0
         }))
-    }
-}
-
-impl Limit {
-    /// Returns the value of `harmless` that has turned a symptom into this limit.
-    pub fn declaration(&self) -> Option<Harmless> {
-        Harmless::of_kind(&self.case).filter(|_| self.is(&HARMLESS))
     }
 }

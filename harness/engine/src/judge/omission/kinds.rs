@@ -11,7 +11,7 @@ kinds! {
     DATA_OUTSIDE_DISK = "data-outside-disk", Some(Topic::Faults);
     /// Something that this workload cannot show, and another one can.
     WEAK_WORKLOAD = "weak-workload", None;
-    /// A list of operations that is too long or too short. It has a topic only if no update was left.
+    /// Operations that the client lacks, or a list of them that is too long or too short. It has a topic only if no update was left.
     OPERATIONS_UNUSED = "operations-unused", Some(Topic::Operations);
     /// A `refusable` operation that is refused at the end of a run, with and without faults.
     OPERATION_USED_UP = "operation-used-up", None;

@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::harmless::Harmless;
 use self::stored::Stored;
+use super::advice::Advice;
 use crate::run::coverage::Topic;
 
 /// The content of a limit or a symptom.
@@ -46,9 +47,21 @@ pub struct Note {
     pub topic: Option<Topic>,
     /// Says what is missing, and what to do about it.
     pub text: String,
+    /// The change of the subject file with which its text ends.
+    pub advice: Option<Box<Advice>>,
+    /// For a symptom, the seed of the run that has shown it.
+    pub seed: Option<u64>,
 }
 
 impl Note {
+    fn advising(self, advice: Advice) -> Self {
+        Self {
+            text: format!("{}, {advice}", self.text),
+            advice: Some(Box::new(advice)),
+            ..self
+        }
+    }
+
     pub fn is<T>(&self, kind: &Kind<T>) -> bool {
         self.kind == kind.name
     }
@@ -103,6 +116,8 @@ impl<T> Kind<T> {
             case: String::new(),
             topic: self.topic,
             text,
+            advice: None,
+            seed: None,
         }
     }
 }
@@ -151,6 +166,12 @@ macro_rules! kinds {
 }
 
 impl Limit {
+    /// Continues its text, which ends with a condition, with a change of the subject file.
+    #[must_use]
+    pub fn advising(self, advice: Advice) -> Self {
+        Self(self.0.advising(advice))
+    }
+
     /// Removes its topic, so that it may stand beside a pass.
     #[must_use]
     pub fn minor(self) -> Self {
@@ -167,6 +188,19 @@ impl Limit {
 }
 
 impl Symptom {
+    /// Continues its text, which ends with a condition, with a change of the subject file.
+    #[must_use]
+    pub fn advising(self, advice: Advice) -> Self {
+        Self(self.0.advising(advice))
+    }
+
+    pub(super) fn in_run(self, seed: u64) -> Self {
+        Self(Note {
+            seed: Some(seed),
+            ..self.0
+        })
+    }
+
     /// Puts a clause before its text.
     pub(super) fn after(self, clause: &str) -> Self {
         Self(Note {

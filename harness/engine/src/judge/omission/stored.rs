@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Limit, Note, Omission, Symptom};
+use crate::judge::advice::Advice;
 use crate::run::coverage::Topic;
 
 #[derive(Serialize, Deserialize)]
@@ -23,6 +24,10 @@ pub(super) struct Stored {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     topic: Option<Topic>,
     text: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    advice: Option<Box<Advice>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seed: Option<u64>,
     /// Only an entry without a text has any.
     #[serde(flatten)]
     fields: Map<String, Value>,
@@ -38,6 +43,8 @@ impl From<Omission> for Stored {
             is_symptom,
             topic: note.topic,
             text: Some(note.text),
+            advice: note.advice,
+            seed: note.seed,
             fields: Map::new(),
         }
     }
@@ -58,6 +65,8 @@ impl TryFrom<Stored> for Omission {
             case: stored.case,
             topic: stored.topic,
             text,
+            advice: stored.advice,
+            seed: stored.seed,
         };
         Ok(if stored.is_symptom {
             Self::Symptom(Symptom(note))
@@ -151,7 +160,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::judge::omission::Harmless;
     use crate::judge::omission::kinds::{NO_FRESH_COPY, OUTAGES_UNTESTED};
 
     fn read(json: Value) -> Omission {
@@ -195,9 +203,6 @@ mod tests {
 
         let declared =
             read(json!({"kind": "harmless", "symptom": "no-failover", "what": "it waits"}));
-        assert_eq!(
-            Limit::try_from(declared).unwrap().declaration(),
-            Some(Harmless::NoFailover)
-        );
+        assert_eq!(Limit::try_from(declared).unwrap().case, "no-failover");
     }
 }

@@ -118,7 +118,7 @@ impl Family {
     }
 
     /// Says why it can hit none of so many nodes, if all its variants need a minority and there is none.
-    pub(crate) fn explain_no_target(&self, nodes: usize) -> Option<String> {
+    pub fn explain_no_target(&self, nodes: usize) -> Option<String> {
         const NODES_MIN: usize = 3;
 
         if self.is_cut() && nodes == 1 {

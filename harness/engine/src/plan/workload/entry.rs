@@ -89,7 +89,7 @@ pub struct Entry {
     pub evidence: &'static [&'static [&'static str]],
     /// Operations that should succeed now and then. If one never does, it was not tested.
     pub expected: &'static [&'static str],
-    /// Operations that even a cluster without faults need not answer.
+    /// Operations that even a cluster without faults need not answer, or that its client may lack.
     pub optional: &'static [&'static str],
     /// True if clients remove members from the cluster. Removed nodes continue as if they were members.
     pub changes_members: bool,

@@ -28,6 +28,7 @@ pub(super) const ENTRY: Entry = Entry {
         probe::succeeded("a log was polled at the end", "final-poll"),
     ],
     evidence: &[&["send"], &["poll"]],
+    optional: &["commit"],
     operations: |options| {
         Box::new(LogClients {
             logs: logs(options).collect(),

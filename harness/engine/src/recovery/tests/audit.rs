@@ -217,6 +217,7 @@ pub(super) fn verdict_of(runs: &[Judged]) -> Answer {
         totals.record(
             &subject,
             &totals::Ended {
+                work: 0,
                 run: Run { seed, plan: 0 },
                 outcomes,
                 evidence: run.evidence.clone(),

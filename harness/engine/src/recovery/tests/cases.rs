@@ -120,10 +120,10 @@ fn each_node_key_and_kind_must_work_again() {
 #[test]
 fn a_workload_that_is_used_up_passes_only_if_it_may_be_refused() {
     audits(
-        "unknown kill=1 voters=1 orders stock=20 => declare it with `refusable = true`
+        "unknown kill=1 voters=1 orders stock=20 => set its `refusable` to true
          unknown kill=1 voters=1 orders closes=5 => (closed)
          unknown kill=3 forward orders stock=25 => (sold out)
-         valid   kill=1 voters=1 refusable=1 stock=20 => declare it with `refusable = false`
+         valid   kill=1 voters=1 refusable=1 stock=20 => set its `refusable` to false
          invalid kill=1 voters=1 refusable=0 stock=20
          invalid kill=1 voters=1 orders stock=20 ReadOnly
          unknown kill=1 voters=1 orders stock=5 ReadOnly => (read-only)

@@ -311,6 +311,7 @@ impl Store {
             group: None,
             node,
             is_applied: true,
+            keeps_commands: false,
             entry: (0, it.applied),
             time: 0,
             repeats: 0,

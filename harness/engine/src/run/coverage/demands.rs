@@ -101,7 +101,7 @@ impl Coverage {
     pub fn refused(&self, demands: &Demands) -> Vec<&'static str> {
         let is_refused = |name: &&'static str| {
             let ended = self.ended(&[name]);
-            demands.may_refuse && ended.total() > 0 && ended.fail == ended.total()
+            demands.may_refuse && ended.fail + ended.unsent > 0 && ended.fail == ended.total()
         };
         let expected = demands.workload.expected.iter().copied();
         expected.filter(is_refused).collect()

@@ -41,6 +41,11 @@ impl Operations {
         self.ok + self.fail + self.info
     }
 
+    /// Returns whether the client has said each time that it does not have the operation.
+    pub fn is_lacking(self) -> bool {
+        self.unsent > 0 && self.total() == 0
+    }
+
     /// Counts the operations of a history.
     pub fn of(history: &History) -> Self {
         let mut count = Self::default();

@@ -12,6 +12,7 @@ use super::{Coverage, Operations, WRITING_TRANSACTION};
 use crate::plan::declarations::Declarations;
 use crate::plan::generator::Call;
 use crate::plan::nemesis::{Fault, Progress};
+use crate::plan::unsent::is_lacking;
 
 /// If the other nodes have not continued after this time, they never will: an election takes some seconds at most.
 const LONG_US: u64 = 5_000_000;
@@ -108,7 +109,11 @@ impl CoverageWatch {
 
         let operations = &mut self.coverage.operations;
         let so_far = operations.entry(open.function).or_default();
-        *so_far += ended;
+        if kind == Kind::Fail && is_lacking(value) {
+            so_far.unsent += 1;
+        } else {
+            *so_far += ended;
+        }
         let may_be_unsupported = so_far.fail == so_far.total();
         if open.is_writing_transaction {
             *operations.entry(WRITING_TRANSACTION).or_default() += ended;

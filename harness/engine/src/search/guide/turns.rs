@@ -12,7 +12,9 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use super::corpus::Brancher;
 use super::mutator::{Choice, Mutator};
 use super::{Corpus, Searched};
+use crate::plan::recipe::Recipe;
 use crate::run::feedback::Feedback;
+use crate::search::totals::Run;
 
 /// The fewest and the most runs of which the strategy has not heard yet. No more than these can run at a time.
 const LAG: (u64, u64) = (8, 64);
@@ -39,6 +41,10 @@ struct State {
     trying_warm_up: Option<u64>,
     /// The runs that have ended since, by their numbers: what each has reached, in how many events.
     unheard: BTreeMap<u64, (Choice, Feedback, u64)>,
+    /// The next run, if the caller has chosen it.
+    next: Option<Choice>,
+    /// For each run of a search, the [`Corpus::next_seed`] before it was chosen.
+    next_seeds: Vec<u64>,
 }
 
 /// A run that was chosen. Other threads wait until it is [finished](Guide::finish).
@@ -112,6 +118,8 @@ impl Guide {
             heard: 0,
             trying_warm_up: None,
             unheard: BTreeMap::new(),
+            next: None,
+            next_seeds: Vec::new(),
         });
         let ended = Condvar::new();
         Self { state, ended }
@@ -129,7 +137,9 @@ impl Guide {
         let choice = match &mut state.strategy {
             Strategy::Mutate(mutator) => mutator.choose(),
             Strategy::Branch(brancher) => {
-                let choice = brancher.choose()?;
+                let next_seed = brancher.searched.corpus.next_seed;
+                let choice = state.next.take().or_else(|| brancher.choose())?;
+                state.next_seeds.push(next_seed);
                 if brancher.opens_batch(choice) {
                     state.trying_warm_up = Some(state.chosen);
                 }
@@ -154,10 +164,29 @@ impl Guide {
         self.ended.notify_all();
     }
 
-    /// Returns what a search has learned from its first runs.
-    pub(crate) fn searched(&self, runs: u64) -> Option<Searched> {
+    /// Makes this run the next one of a search. The later ones stay as they would have been.
+    pub(crate) fn choose_next(&self, run: Run) {
+        self.lock().next = Some((run.plan, Recipe(run.seed)));
+    }
+
+    /// Forgets the runs from this number on, which have not counted. All must have finished.
+    pub(crate) fn forget_from(&self, number: u64) {
+        let state = &mut *self.lock();
+        state.unheard.split_off(&number);
+        state.trying_warm_up.take_if(|it| *it >= number);
+        (state.chosen, state.heard) = (number, state.heard.min(number));
+
+        if let Strategy::Branch(brancher) = &mut state.strategy
+            && let Some(next_seed) = state.next_seeds.drain(number as usize..).next()
+        {
+            brancher.searched.corpus.next_seed = next_seed;
+        }
+    }
+
+    /// Returns what a search has learned.
+    pub(crate) fn searched(&self) -> Option<Searched> {
         let mut state = self.lock();
-        while state.heard < runs && state.hear() {}
+        while state.hear() {}
         match &mut state.strategy {
             Strategy::Mutate(_) => None,
             Strategy::Branch(brancher) => Some(std::mem::take(&mut brancher.searched)),

@@ -6,6 +6,7 @@ use tribunal_checkers::{CheckRequest, Verdict, check_history};
 use tribunal_histories::{EventRecord, Kind, Process, Value};
 
 use super::*;
+use crate::judge::evidence::Evidence;
 use crate::judge::history_of;
 use crate::plan::workload::Entry;
 use crate::run::coverage::Demands;

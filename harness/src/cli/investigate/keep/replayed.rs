@@ -29,7 +29,7 @@ pub(super) fn add_entry(folder: &Path, resolved: &Resolved) -> Result<()> {
     let out = scratch_folder()?;
     job.workload = Some(workload);
     job.verdict = VerdictOptions {
-        shrink: Effort::Off,
+        shrink: Some(Effort::Off),
         ..VerdictOptions::default()
     };
 

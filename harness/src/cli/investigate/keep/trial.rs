@@ -42,7 +42,7 @@ pub(super) fn run(
 
     let (mut job, mut process) = Job::of_entry(entry, destination, resolved)?;
     job.verdict = VerdictOptions {
-        shrink: if finds_needs { Effort::On } else { Effort::Off },
+        shrink: Some(if finds_needs { Effort::On } else { Effort::Off }),
         // Only a run that fails in another way would be shrunk.
         shrink_runs: Some(1),
         ..VerdictOptions::default()

@@ -155,7 +155,11 @@ fn the_constant_part_of_a_refusal_is_suggested() {
             message: message.to_owned(),
             ..Detail::default()
         };
-        assert_eq!(detail.definite().as_deref(), entry, "{message}");
+        assert_eq!(
+            detail.definite().map(|it| it.to_string()).as_deref(),
+            entry,
+            "{message}"
+        );
     }
 }
 

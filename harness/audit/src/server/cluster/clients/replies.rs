@@ -197,7 +197,7 @@ impl Clients {
         let earlier = if run.has_begun { run.log.events() } else { &[] };
         let Some(verdict) = wrong.violation(earlier) else {
             run.failure = Some(run.script_failed(
-                wrong.doubt(run.plan.database_protocol()),
+                wrong.doubt(&run.plan.settings, run.plan.database_protocol()),
                 &run.log_path(&node.to_string()),
             ));
             return None;

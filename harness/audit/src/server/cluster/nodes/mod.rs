@@ -22,7 +22,7 @@ use std::ops::Index;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use tribunal_engine::judge::evidence::{Effect, StopTimeout};
+use tribunal_engine::judge::evidence::Effect;
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{NodeId, NodeSet};
 
@@ -98,7 +98,7 @@ pub(crate) enum BootstrapState {
 /// The nodes' part of an ended run.
 pub(super) struct NodesRecord {
     pub(super) ends: Vec<NodeEnds>,
-    pub(super) stop_timeouts: Vec<(StopTimeout, bool)>,
+    pub(super) stop_timeouts: Vec<stops::Timeout>,
     pub(super) had_disk_errors: bool,
     pub(super) received: Received,
     pub(super) log_lengths: LogLengths,

@@ -6,9 +6,10 @@ use tribunal_engine::judge::evidence::Symptom;
 use tribunal_engine::judge::omission::kinds::OPERATOR_NEEDED;
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
 use tribunal_engine::plan::nemesis::{Fault, Selection};
+use tribunal_engine::plan::unsent::is_lacking;
 use tribunal_engine::recovery::operations::standbys;
 use tribunal_engine::recovery::worn::Wear;
-use tribunal_engine::recovery::{Blame, Part, Recoverable};
+use tribunal_engine::recovery::{Blame, Ended, Part, Recoverable};
 use tribunal_engine::run::coverage::Coverage;
 use tribunal_histories::{Kind, NodeId, NodeSet};
 use tribunal_virtual_time::threads;
@@ -113,6 +114,27 @@ impl Recovery<'_> {
         {
             return Some(format!(
                 "the subject file has no [operation.{name}], which the final reads need"
+            ));
+        }
+
+        let is_unsent = |it: &&Ended| {
+            let has_worked = run.log.events().iter().any(|event| {
+                event.kind == Kind::Ok
+                    && usual_name(&event.function) == usual_name(it.call.function)
+            });
+            is_lacking(&it.value)
+                && run.recovery.baseline.serving(it.call.function) == 0
+                && !has_worked
+        };
+        let mut failures = self
+            .finals()
+            .attempts
+            .iter()
+            .filter(|it| it.kind == Kind::Fail && it.call.function != CRASH);
+        if let Some(ended) = failures.next_back().filter(is_unsent) {
+            let name = usual_name(ended.call.function);
+            return Some(format!(
+                "the client has no `{name}`, which the final reads need"
             ));
         }
 

@@ -14,6 +14,7 @@ use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
 use crate::config::database::url::Protocol;
 use crate::config::s3_requests::has_strong_listings;
+use crate::config::settings::advice::Change;
 use crate::server::client::error::{Cause, Details};
 use crate::server::client::results::RESULTS;
 use crate::server::judge::programs::request;
@@ -23,9 +24,6 @@ use crate::server::plan::Plan;
 const DURABILITY: &str = "durability";
 const LISTINGS: &str = "listings";
 const CONDITIONS: &str = "conditional-writes";
-
-const LISTINGS_ADVICE: &str = "S3's listings are strongly consistent. If this store promises less, set \
-    `listings = \"eventual\"` in [client].";
 
 /// Returns whether an operation competes with other clients for an element. The SQL client's final drain only reads.
 pub(super) fn is_claim(operation: declarations::Operation) -> bool {
@@ -72,6 +70,11 @@ pub(super) struct Promises<'a> {
 }
 
 impl Promises<'_> {
+    fn listings_advice(&self) -> String {
+        let advice = self.plan.settings.advise(Change::EventualListings);
+        format!("S3's listings are strongly consistent. If this store promises less, {advice}.")
+    }
+
     fn successes(&self) -> impl Iterator<Item = Operation> {
         self.history
             .operations()
@@ -214,7 +217,7 @@ impl Promises<'_> {
                     "stale listing: object {} is missing, although its write had been acknowledged",
                     history.value(add.input)
                 ),
-                LISTINGS_ADVICE.to_owned(),
+                self.listings_advice(),
             ];
             Some(violation(
                 LISTINGS,
@@ -241,10 +244,7 @@ impl Promises<'_> {
     /// Finds a listing of S3 that has an object which was deleted before the listing began.
     pub(super) fn listed_after_delete(&self) -> Option<Verdict> {
         let (listing, error) = self.first_failure(Cause::ListedAfterDelete)?;
-        let sentences = vec![
-            format!("stale listing: {error}"),
-            LISTINGS_ADVICE.to_owned(),
-        ];
+        let sentences = vec![format!("stale listing: {error}"), self.listings_advice()];
         Some(violation(LISTINGS, vec![listing], sentences))
     }
 

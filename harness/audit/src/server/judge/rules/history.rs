@@ -196,4 +196,17 @@ pub(super) const ROWS: &[Row] = &[
         text: "none was injected",
         ..PLAIN
     },
+    Row {
+        rule: "an operation that has never succeeded has no mismatches",
+        events: "write x 1 ok\n 6 times cas x [1,2] fail:unknown-method\n heal\n write x 2 ok\n read x 2 ok",
+        ..PLAIN
+    },
+    Row {
+        rule: "one that works in a fresh copy has",
+        events: "write x 1 ok\n 6 times cas x [1,2] fail:unknown-method\n heal\n write x 2 ok\n read x 2 ok",
+        run: |it| it.working.push("cas".to_owned()),
+        answer: Answer::Unknown,
+        text: "although it expected the current value",
+        ..PLAIN
+    },
 ];

@@ -1,16 +1,20 @@
 //! Finds operations that keep failing, and shows one of them with its reply and a remedy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Answer;
 use tribunal_engine::judge::evidence::{Evidence, Limit};
-use tribunal_engine::judge::omission::kinds::{ERROR_NOT_LISTED, ERROR_TOOK_EFFECT, NOT_DEFINITE};
+use tribunal_engine::judge::omission::kinds::{
+    ERROR_NOT_LISTED, ERROR_TOOK_EFFECT, NOT_DEFINITE, OPERATIONS_UNUSED,
+};
 use tribunal_engine::plan::declarations::defaults::{CRASH, usual_name};
-use tribunal_histories::{EventRecord, History, Kind, Outcome, Process};
+use tribunal_engine::plan::unsent::was_sent;
+use tribunal_histories::{EventRecord, History, Kind, Operation, Outcome, Process};
 
 use super::reason;
 use crate::Time;
 use crate::config::network_kind::NetworkKind;
+use crate::config::settings::advice::Change;
 use crate::omissions::OPERATION_BROKEN;
 use crate::server::client::advice;
 use crate::server::client::error::Detail;
@@ -63,6 +67,8 @@ pub(crate) struct Failures<'a> {
     attempts: Vec<Attempt>,
     /// The names of the operations that have succeeded.
     working: Vec<&'a str>,
+    /// The names of those that the client has said it does not have.
+    unsent: BTreeSet<&'a str>,
 }
 
 impl<'a> Failures<'a> {
@@ -74,11 +80,15 @@ impl<'a> Failures<'a> {
         let has_own_client =
             plan.has_clients() && plan.database_protocol().is_none() && plan.test.is_none();
 
-        let (mut attempts, mut working) = (Vec::new(), Vec::new());
+        let (mut attempts, mut working, mut unsent) = (Vec::new(), Vec::new(), BTreeSet::new());
         for operation in history.operations().filter(|_| has_own_client) {
             let function = usual_name(history.function(operation.function));
             if operation.outcome == Outcome::Ok {
                 working.extend((!working.contains(&function)).then_some(function));
+            } else if is_lacking(plan, history, &operation)
+                && !run.working.iter().any(|it| it == function)
+            {
+                unsent.insert(function);
             } else if let Some(end) = history
                 .pair(operation.invoked)
                 .filter(|_| !may_lack(plan, function))
@@ -100,6 +110,7 @@ impl<'a> Failures<'a> {
             history,
             attempts,
             working,
+            unsent,
         }
     }
 
@@ -119,6 +130,7 @@ impl<'a> Failures<'a> {
             return;
         }
 
+        evidence.omit_all(self.lacking_operations());
         if let Some((operation, example)) = self.broken_operation() {
             evidence.omit(
                 OPERATION_BROKEN.with(format!("in a run, no `{operation}` succeeded: {example}")),
@@ -131,6 +143,29 @@ impl<'a> Failures<'a> {
             evidence.omit_all(self.unlisted_refusal(stop));
             evidence.omit_all(self.unlisted_absence());
         }
+    }
+
+    /// Lists the operations that a client program does not have, apart from those that the verdict names anyway.
+    fn lacking_operations(&self) -> Option<Limit> {
+        let is_lacking = |it: &&&str| !self.working.contains(it) && !may_lack(self.plan, it);
+        let names = Vec::from_iter(
+            self.unsent
+                .iter()
+                .filter(is_lacking)
+                .map(|it| format!("`{it}`")),
+        );
+        let declarations = self.plan.declarations();
+        let has_update = self
+            .working
+            .iter()
+            .any(|it| !declarations.of(it).never_updates());
+
+        (!names.is_empty()).then(|| {
+            let text = format!("the client has no {}", names.join(" or "));
+            OPERATIONS_UNUSED
+                .case("lacking", text)
+                .minor_unless(!has_update)
+        })
     }
 
     /// Returns a kind of operation that never succeeded, and a typical failure of it.
@@ -151,14 +186,15 @@ impl<'a> Failures<'a> {
 
     /// Suggests listing a frequent error as definite, unless the history shows that such updates take effect.
     fn unlisted_refusal(&self, stop: &dyn Fn() -> bool) -> Option<Limit> {
-        let (entry, attempt) = self.recurring(|it| {
+        let (_, attempt) = self.recurring(|it| {
             let is_unlisted =
                 it.kind == Kind::Info && it.detail.is_reply() && it.detail.setting.is_none();
             // Under faults, a server has good reasons not to know an outcome.
-            it.detail.definite().filter(|_| {
-                is_unlisted && it.is_before_faults && self.working.contains(&it.function())
-            })
+            let is_unexpected =
+                is_unlisted && it.is_before_faults && self.working.contains(&it.function());
+            Some(it.detail.definite().filter(|_| is_unexpected)?.to_string())
         })?;
+        let entry = attempt.detail.definite()?;
 
         let error = attempt.error.clone();
         let answer = |is_listed: bool| {
@@ -173,11 +209,11 @@ impl<'a> Failures<'a> {
             )
         };
         if answer(true) != Some(Answer::Invalid) {
-            return Some(ERROR_NOT_LISTED.case(
-                NOT_DEFINITE,
-                format!("updates that got '{error}' have an unknown outcome: if they never take effect, add `definite \
-                    = [{entry}]` to [client]"),
-            ));
+            let text = format!(
+                "updates that got '{error}' have an unknown outcome: if they never take effect"
+            );
+            let advice = self.plan.settings.advise(Change::Definite(entry));
+            return Some(ERROR_NOT_LISTED.case(NOT_DEFINITE, text).advising(advice));
         }
         (answer(false) == Some(Answer::Valid)).then_some(ERROR_TOOK_EFFECT.with(format!(
             "updates that got '{error}' have an unknown outcome, and some took effect"
@@ -192,15 +228,17 @@ impl<'a> Failures<'a> {
                 .detail
                 .absent()
                 .filter(|_| is_read && table.absent.is_empty())?;
-            Some(ERROR_NOT_LISTED.case(
-                "absence-not-listed",
-                format!(
-                    "reads that got '{error}' count as failed: if that means no value, add `absent = [{entry}]` to \
-                     [operation.{operation}]",
-                    operation = it.function(),
-                    error = it.error
-                ),
-            ))
+            let (operation, error) = (it.function(), &it.error);
+            let text = format!("reads that got '{error}' count as failed: if that means no value");
+            let advice = self
+                .plan
+                .settings
+                .advise(Change::Absent { operation, entry });
+            Some(
+                ERROR_NOT_LISTED
+                    .case("absence-not-listed", text)
+                    .advising(advice),
+            )
         })
     }
 
@@ -238,4 +276,14 @@ fn may_lack(plan: &Plan, function: &str) -> bool {
     } else {
         function == CRASH || plan.workload.expected.contains(&function)
     }
+}
+
+/// Returns whether a client has refused an operation because it does not have it. For an optional one, any error says so.
+fn is_lacking(plan: &Plan, history: &History, operation: &Operation) -> bool {
+    let is_optional = plan
+        .workload
+        .optional
+        .contains(&history.function(operation.function));
+    !was_sent(history, operation)
+        || is_optional && operation.outcome == Outcome::Fail && !plan.uses_operation_tables()
 }
