@@ -47,6 +47,7 @@ corpus          audits     10       that a search finds planted bugs on any numb
 machine         audits     10       that a search finds bugs of half-open connections, drifting clocks and unlocks
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
+gate            defaults   180      that plain audits of the built-in servers and the projects of `tribunal init` pass
 matrix          tests      60       the slow cells of the fault matrix, and its product with other features
 matrix-fuse     tests      20       its disk faults in real time
 slow-tests      tests      50       the ignored tests, such as those of the search's power, and all cases of the others
@@ -151,6 +152,10 @@ run_step() {
         ci/servers.sh "$TRIBUNAL" "$1"
         ;;
     ceph | etcd | mariadb | nats | ovsdb | postgres | pysyncobj | redis | sqlite | zookeeper) ci/servers.sh "$TRIBUNAL" "$1" ;;
+    gate)
+        ci/install.sh etcd go java mariadb nats ovsdb postgres pysyncobj redis
+        if [ -n "${QUICK:-}" ]; then ci/gate.sh "$TRIBUNAL" short; else OUT=$logs/gate ci/gate.sh "$TRIBUNAL"; fi
+        ;;
     debugger)
         ci/install.sh gdb go
         ci/tests/debugger.sh "$TRIBUNAL" go rust

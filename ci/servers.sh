@@ -2,7 +2,6 @@
 # Real servers, audited by their names, as in docs/reference/built-in-servers.md: what a server promises holds, and what it
 # does not promise breaks, under the same faults.
 # usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all servers)
-#        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 #        ci/servers.sh TRIBUNAL findings         eight systems of docs/findings.md, which you install in those versions
 #        ci/servers.sh TRIBUNAL membership       the same for its audits with membership changes
 # If QUICK is set, the script ends before its second audit.
@@ -79,11 +78,6 @@ still_fails() {
         TRIBUNAL_SHRINK=off exits '0|1|2' "$tribunal" replay "$file" --out-dir "$out" >"$out/answer"
         grep 'still fails' "$out/answer" || failed+=("$file")
     done
-}
-
-short() {
-    ci/install.sh etcd
-    audit valid etcd --time-limit 5 --rate 200
 }
 
 # Debian 12 lacks most of these versions, so this installs nothing.

@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [protocols, audits, tests, packages, arm64]
+        group: [protocols, audits, defaults, tests, packages, arm64]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     # The audits expect Debian 12's versions of the servers, and need root, namespaces and FUSE.
