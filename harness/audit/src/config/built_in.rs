@@ -107,6 +107,12 @@ zookeeper/local           zookeeper/zookeeper.toml  reads=local
 zookeeper/membership      zookeeper/membership.toml
 zookeeper/synced          zookeeper/zookeeper.toml  reads=synced";
 
+/// Returns the default faults of a server that keeps its promise only under these. A crash of MariaDB may undo a commit that
+/// another client has read, by design.
+pub fn default_faults(name: &str) -> Option<&'static str> {
+    (name == "mariadb").then_some("packet,pause")
+}
+
 /// For each server or subject: a program or file that it needs, and the Debian packages that provide it, if any.
 const REQUIREMENTS: [(&str, &str, &str); 16] = [
     ("ceph", "ceph-mon", CEPH),

@@ -37,7 +37,7 @@ pub struct SeedOptions {
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = list_or_range, conflicts_with = "seed")]
     seeds: Option<(Range<u64>, Vec<u64>)>,
 
-    /// Make this many runs; a search stops at its first failure. Unlike --budget, this does not depend on the machine's speed or load; 0 runs only kept failures
+    /// Make this many runs; a search stops at its first failure, and adds runs for required faults that it lacks. Unlike --budget, this does not depend on the machine's speed or load; 0 runs only kept failures
     #[arg(long, value_name = "N", env = "TRIBUNAL_RUNS")]
     pub runs: Option<u64>,
 

@@ -5,7 +5,7 @@ use tribunal_report::exit::Failure;
 
 use crate::server::cluster::server_faults;
 use crate::server::earlier_faults::EarlierFaults;
-use crate::server::{Options, Settings};
+use crate::server::{Options, Settings, built_in};
 
 /// The faults of a run.
 pub(super) struct Faults {
@@ -51,11 +51,17 @@ impl Options {
         } else {
             Vec::new()
         };
+        let name = self.file.to_str().filter(|_| !self.sources.has(&self.file));
+        let of_server = name.filter(|_| self.has_default_faults && self.workload.is_empty());
+        let faults = of_server
+            .and_then(built_in::default_faults)
+            .unwrap_or(&self.faults);
+
         let (nemesis, added) = match &*schedule {
             // The file may have faults of its own, so names are looked up when it has been read.
             [] => offered
-                .parse_flag(&self.faults)
-                .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
+                .parse_flag(faults)
+                .map_err(|error| Failure::usage(format!("--faults {faults}: {error}")))?,
             rounds => {
                 let families = rounds.iter().map(|round| round.family);
                 (Selection::Families(families.collect()), Vec::new())
