@@ -2,7 +2,7 @@
 # The gate for defaults: plain audits of correct systems must pass, from any first seed. Prints each verdict, and the share
 # of passes. A system whose programs are missing is listed as such.
 # usage: ci/gate.sh TRIBUNAL [SYSTEM...]      (default: the built-in servers, and the projects of `tribunal init`)
-#        ci/gate.sh TRIBUNAL short            three short runs of etcd, from a seed that draws few of its faults
+#        ci/gate.sh TRIBUNAL short            a short search of Redis
 #   SYSTEM  a built-in server, init/PROJECT, or the path of a subject file
 #   SEEDS   the first seeds (default: four, by the date)
 #   JOBS    the number of audits at a time, each on one processor (default: all processors)
@@ -16,9 +16,9 @@ out=$(realpath -m "${OUT:-$root/target/gate}")
 flags=()
 
 if [ "${1:-}" = short ]; then
-    set -- etcd
+    set -- redis
     SEEDS=100
-    flags=(--runs 3 --time-limit 4)
+    flags=(--runs 1 --time-limit 4)
 elif [ $# = 0 ]; then
     set -- ceph dqlite etcd mariadb nats openbao ovsdb postgres pysyncobj redis sqlite zookeeper \
         init/{python,go,java,rust,jobs,raft,paxos,zab,maelstrom,compose}
